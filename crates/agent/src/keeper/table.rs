@@ -36,8 +36,8 @@ pub(super) struct Table {
     socket: OwnedFd,
     pub(super) protected: Vec<SocketAddr>,
     flags: u32,
-    /// What happens to the server's packets while the ports are closed.
-    refusal: Verdict,
+    /// Whether the kernel accepts rules that change packets.
+    can_rewrite: bool,
     signals: Option<Signals>,
     /// The connections that stay open, unless an earlier process has chosen them.
     senders: Option<Vec<Connection>>,
@@ -66,7 +66,7 @@ impl Table {
             socket: open_socket()?,
             protected,
             flags: TABLE_OWNER | TABLE_PERSIST,
-            refusal: Verdict::TurnIntoReset,
+            can_rewrite: true,
             signals: None,
             senders: None,
         })
@@ -80,8 +80,8 @@ impl Table {
         };
         let mut result = Ok(());
         for flags in [self.flags, 0] {
-            for refusal in [Verdict::TurnIntoReset, Verdict::Reset] {
-                (self.flags, self.refusal) = (flags, refusal);
+            for can_rewrite in [true, false] {
+                (self.flags, self.can_rewrite) = (flags, can_rewrite);
                 result = probe(self);
                 if result.is_ok() {
                     return result;
@@ -195,7 +195,7 @@ impl Table {
         for timer in 0..TIMERS {
             batch.add_timer(timer);
         }
-        batch.add_rules(&port_rules(&self.protected, self.refusal))
+        batch.add_rules(&port_rules(&self.protected, self.can_rewrite))
     }
 }
 
@@ -230,7 +230,7 @@ fn sender_rules(sender: &Connection) -> [Rule; 2] {
 }
 
 /// Stops each packet to or from the ports that the gate does not accept. The outer chains also see ports that are forwarded to a container.
-fn port_rules(protected: &[SocketAddr], refusal: Verdict) -> Vec<Rule> {
+fn port_rules(protected: &[SocketAddr], can_rewrite: bool) -> Vec<Rule> {
     let pass_resets = |chain| Rule {
         chain,
         conditions: vec![Condition::Protocol(TCP), IS_RESET],
@@ -241,26 +241,22 @@ fn port_rules(protected: &[SocketAddr], refusal: Verdict) -> Vec<Rule> {
         for (chain, end, refusal) in [
             (Chain::Prerouting, End::Destination, Verdict::Reset),
             (Chain::Output, End::Destination, Verdict::Reset),
-            (Chain::Output, End::Source, refusal),
-            (Chain::Prerouting, End::Source, refusal),
-            (
-                Chain::Postrouting,
-                End::Source,
-                if refusal == Verdict::Reset { Verdict::Drop } else { refusal },
-            ),
+            (Chain::Output, End::Source, Verdict::Reset),
+            (Chain::Prerouting, End::Source, Verdict::Reset),
+            (Chain::Postrouting, End::Source, Verdict::Drop),
         ] {
             let conditions = vec![
                 Condition::Protocol(TCP),
                 Condition::Port(end, address.port()),
                 is_host(end, address.ip()),
             ];
-            rules.extend(
-                [Verdict::Jump(Chain::Gate), Verdict::Jump(Chain::Senders), refusal].map(|verdict| Rule {
-                    chain,
-                    conditions: conditions.clone(),
-                    verdict,
-                }),
-            );
+            // A refusal resets only the sender, and the client would go on waiting for this answer.
+            let rewrite = (end == End::Source && can_rewrite).then_some(Verdict::TurnIntoReset);
+            let verdicts = [Verdict::Jump(Chain::Gate), Verdict::Jump(Chain::Senders)]
+                .into_iter()
+                .chain(rewrite)
+                .chain([refusal]);
+            rules.extend(verdicts.map(|verdict| Rule { chain, conditions: conditions.clone(), verdict }));
         }
     }
     rules

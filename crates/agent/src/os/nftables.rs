@@ -70,6 +70,7 @@ pub(crate) enum Verdict {
     /// Answers with a TCP reset.
     Reset,
     /// Passes a TCP packet on as a reset. It lacks the flag ACK, so the receiver takes none of its data.
+    /// If the kernel refuses to change a packet, the next rule decides.
     TurnIntoReset,
     /// Does what [`Batch::start_timer`] does, and drops the packet.
     Start {
@@ -111,6 +112,7 @@ pub(crate) const TABLE_OWNER: u32 = 2;
 pub(crate) const TABLE_PERSIST: u32 = 4;
 pub(crate) const TCP: u8 = 6;
 const UDP: u8 = 17;
+const FLAG_RESET: u8 = 4;
 const SET_TIMEOUT: u32 = 0x10;
 const SET_UPDATE: u32 = 1;
 const SET_DELETE: u32 = 2;
@@ -360,24 +362,16 @@ impl Verdict {
             Verdict::Accept => verdict(&[number(1, 1)]),
             Verdict::Jump(chain) => verdict(&[number(1, JUMP.cast_unsigned()), text(2, chain.name())]),
             Verdict::Reset => expression("reject", &[number(1, 1)]),
-            Verdict::TurnIntoReset => {
-                // The checksum can only be corrected for a whole word.
-                let word = [number(2, TRANSPORT_HEADER), number(3, 12), number(4, 2)].concat();
-                let flags = [
-                    number(1, REGISTER),
-                    number(2, REGISTER),
-                    number(3, 2),
-                    data(4, &[0xff, 0]),
-                    data(5, &[0, 4]),
-                ];
-                [
-                    expression("payload", &[number(1, REGISTER), word.clone()]),
-                    expression("bitwise", &flags),
-                    expression("payload", &[number(5, REGISTER), word, number(6, 1), number(7, 16)]),
-                    Verdict::Accept.encode(),
-                ]
-                .concat()
-            }
+            // The checksum of a local packet is computed later. Any other may get a wrong one, and is then discarded.
+            Verdict::TurnIntoReset => [
+                expression("immediate", &[number(1, REGISTER), data(2, &[FLAG_RESET])]),
+                expression(
+                    "payload",
+                    &[number(5, REGISTER), number(2, TRANSPORT_HEADER), number(3, 13), number(4, 1)],
+                ),
+                Verdict::Accept.encode(),
+            ]
+            .concat(),
             Verdict::Start { timer, lasts_ms } => [
                 change_set(&choice_name(timer), None),
                 change_set(&timer_name(timer), Some(lasts_ms)),
