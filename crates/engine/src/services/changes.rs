@@ -329,16 +329,22 @@ impl Services {
 
     /// Notes since when each side of a service has taken no writes. Closing a side does not end that time.
     pub(crate) fn follow_stopped_sides(&mut self, at: Moment, name: &str) {
-        let stopped = |side: &Side| match side.history.health {
-            Health::Down | Health::RunOut => side.history.stopped.or(Some(at.stamp)),
-            _ if !side.may_be_active() => side.history.stopped.or(Some(at.stamp)),
-            Health::Closed => side.history.stopped,
-            _ => None,
-        };
-        if let Some(record) = self.by_name.get_mut(name)
-            && record.sides.values().any(|side| stopped(side) != side.history.stopped)
+        let Some(record) = self.by_name.get(name) else { return };
+        let stopped = Vec::from_iter(record.sides.iter().map(|(region, side)| {
+            let has_gap =
+                self.lease((name, region)).is_some_and(|(lease, own)| lease.coverage(own).has_gap());
+            match side.history.health {
+                _ if !side.may_be_active() => side.history.stopped.or(Some(at.stamp)),
+                _ if has_gap => None,
+                Health::Down | Health::RunOut => side.history.stopped.or(Some(at.stamp)),
+                Health::Closed => side.history.stopped,
+                _ => None,
+            }
+        }));
+        if record.sides.values().map(|side| &side.history.stopped).ne(&stopped)
+            && let Some(record) = self.by_name.get_mut(name).map(Arc::make_mut)
         {
-            Arc::make_mut(record).sides.values_mut().for_each(|side| side.history.stopped = stopped(side));
+            record.sides.values_mut().zip(stopped).for_each(|(side, stopped)| side.history.stopped = stopped);
         }
     }
 

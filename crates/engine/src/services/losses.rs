@@ -60,9 +60,10 @@ impl<'a> Records<'a> {
     /// When its lease closed a side.
     pub(crate) fn closed_at(&self, key: (&str, &str)) -> Option<Stamp> {
         let (lease, side) = self.services.lease(key)?;
-        let time_ms = lease
-            .closed_ms(side)
-            .filter(|_| matches!(lease.health(side), Health::RunOut | Health::Closed))?;
+        if !matches!(lease.health(side), Health::RunOut | Health::Closed) || lease.coverage(side).has_gap() {
+            return None;
+        }
+        let time_ms = lease.closed_ms(side)?;
         let wall_ms = self.now.wall_ms.saturating_sub_unsigned(self.now.time_ms.saturating_sub(time_ms));
         Some(Stamp { time_ms, wall_ms })
     }
