@@ -56,12 +56,22 @@ fn main() -> ExitCode {
     }
     let parsed = arguments::help::command()
         .try_get_matches()
-        .and_then(|matches| Ok((Arguments::from_arg_matches(&matches)?, Format::requested(&matches))));
-    let (arguments, format) = match parsed {
+        .and_then(|matches| Ok((Arguments::from_arg_matches(&matches)?, matches)));
+    let (arguments, matches) = match parsed {
         Ok(parsed) => parsed,
         Err(error) => return failure::usage(&error),
     };
-    run(arguments.command).map_or_else(|failure| failure.print(format), ExitCode::from)
+    let format = Format::requested(&matches);
+    let exit = run(arguments.command).map_or_else(|failure| failure.print(format), ExitCode::from);
+    if format == Format::Table
+        && output::suggestions::has_suggested()
+        && let Some(name) = arguments::connection::unusual_context(&matches)
+    {
+        let text =
+            format!("warning: add `--context {name}` to the commands above, or they go to another cluster");
+        output::stderr::notice(&text, format);
+    }
+    exit
 }
 
 /// Uses half of the cores. The other half writes to the disk, and a task that stays on its thread causes no wake-up.

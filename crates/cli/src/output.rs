@@ -3,6 +3,7 @@
 pub(crate) mod format;
 pub(crate) mod prompt;
 pub(crate) mod stderr;
+pub(crate) mod suggestions;
 pub(crate) mod terminal;
 
 use std::fmt::Display;
@@ -90,6 +91,7 @@ pub(crate) fn write(text: &str) -> Result<(), Failure> {
 }
 
 fn emit(text: &str) -> io::Result<()> {
+    suggestions::note(text);
     // Pipes get escaped text too, because they end in pagers, tickets and logs.
     emit_unescaped(&terminal::safe(text))
 }

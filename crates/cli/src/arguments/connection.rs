@@ -176,6 +176,22 @@ impl Target {
     }
 }
 
+/// The context that `--context` names, if a command without that flag would go to another cluster.
+pub(crate) fn unusual_context(mut matches: &ArgMatches) -> Option<String> {
+    while let Some((_, below)) = matches.subcommand() {
+        matches = below;
+    }
+    if !matches.ids().any(|id| id == "Connection") {
+        return None;
+    }
+    let connection = Connection::from_arg_matches(matches).ok().filter(|one| one.flags.has_context)?;
+    let name = connection.target().ok()?.context?;
+    let flags = GivenFlags { has_context: false, has_servers_or_certs: false };
+    let usual =
+        Connection { flags, context: std::env::var("BATON_CONTEXT").ok(), ..connection }.target().ok();
+    (usual.and_then(|usual| usual.context).as_ref() != Some(&name)).then_some(name)
+}
+
 /// Where to ask for a certificate.
 #[derive(Debug, clap::Args)]
 pub(crate) struct IssuerArgs {

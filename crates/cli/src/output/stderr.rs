@@ -4,11 +4,13 @@ use std::fmt::Display;
 use std::io::Write;
 
 use crate::output::format::Format;
+use crate::output::suggestions;
 use crate::output::terminal::{safe, sanitize};
 
 /// Prints a line. A closed stderr is not an error.
 pub(crate) fn print_line(line: impl Display) {
     let line = line.to_string();
+    suggestions::note(&line);
     let _ = writeln!(anstream::stderr().lock(), "{}", safe(&line));
 }
 

@@ -32,6 +32,10 @@ fn two_clusters_of_the_same_name_keep_their_logins() {
     assert_eq!(user(&format!(" --certs {certs}"), &[("BATON_CONTEXT", "baton-2")]), "person/ana");
     baton(&format!("automation on --context baton-2 --certs {certs}"), &[]).fails_with(2, "names both");
     baton("automation on", &[exported[1], ("BATON_CONTEXT", "baton-2")]).fails_with(2, "names both");
+    let suggests =
+        |flag: &str| baton(&format!("run start missing{flag}"), &[("BATON_CONTEXT", "baton")]).stderr;
+    assert!(suggests(" --context baton-2").contains("add `--context baton-2` to the commands above"));
+    assert!(!suggests(" --context baton").contains("--context"));
     baton("automation on --context=", &exported).fails_with(2, "--context is empty");
     for chosen in [&b"\n"[..], b"\xff\xfeb\0"] {
         std::fs::write(format!("{certs}/context"), chosen).expect("the file");

@@ -76,6 +76,7 @@ impl State {
         if self.rules().prunes_safely() {
             require_none(self.lost_records(changes))?;
             next.keep_disabled(changes);
+            next.keep_homes(changes);
         }
         // A new service may take the dataset of a deleted one, and a new plan may replace a deleted recovery.
         require_none(next.prune_automations(at, &changes.deleted))?;

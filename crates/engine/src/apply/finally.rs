@@ -10,7 +10,7 @@ use crate::apply::start::Start;
 use crate::log::{Answer, Event, Moment, Rejection, Request, RunStatus};
 use crate::plans::kind::PlanKind;
 use crate::run::state::{Frame, Heading, Run};
-use crate::run::step::Status;
+use crate::run::step::{Status, StepState};
 use crate::run::{finally_id, scope};
 use crate::sabotage::{self, Bug};
 use crate::schedule::transition::Transition;
@@ -151,11 +151,24 @@ impl State {
             ("failed", failed),
         ];
         let mut known = BTreeMap::from(told.map(|(name, value)| (name.to_owned(), value)));
+        let approved = run.guard.corrections.approved().get(&frame);
+        // A group takes its outputs from its members.
+        let is_unapproved = |state: &StepState| {
+            approved.is_some_and(|values| {
+                let members = run.steps[state.members.clone()].iter();
+                members
+                    .chain([state])
+                    .any(|one| one.attempt().is_some_and(|attempt| attempt.token > values.token))
+            })
+        };
         for (step, state) in
             scope::version(run, &self.plans, frame).plan.steps.iter().zip(&run.steps[*first..])
         {
             if finally.may_refer_to(&step.name, self.rules().version()) {
                 known.insert(scope::ended_status(&step.name), state.status.word().to_owned());
+                if is_unapproved(state) {
+                    continue;
+                }
                 for (key, value) in state.outputs.iter() {
                     known.insert(scope::ended_output(&step.name, key), value.clone());
                 }

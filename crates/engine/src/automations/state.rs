@@ -150,6 +150,10 @@ impl Automations {
     /// Disables one, or enables it with `None`.
     pub(crate) fn switch(&mut self, kind: Kind, name: &str, disabled: Option<DisabledBy>) {
         if let Some(one) = self.by_name.get_mut(&(kind, name.to_owned())) {
+            // The same decision also holds its earlier names.
+            if disabled.is_none() {
+                self.pruned.retain(|(of, _), by| *of != kind || one.disabled.as_ref() != Some(by));
+            }
             Arc::make_mut(one).disabled = disabled;
         }
     }

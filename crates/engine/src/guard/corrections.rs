@@ -21,6 +21,8 @@ pub(crate) struct Corrections {
 pub(crate) struct ApprovedValues {
     pub(crate) version: u32,
     pub(crate) params: BTreeMap<String, String>,
+    /// The last token before the correction. The outputs of later attempts may have the new values.
+    pub(crate) token: u64,
     /// The approvals that are missing, by name, because a child plan that is repeated gets new steps.
     pub(crate) missing: BTreeSet<String>,
 }

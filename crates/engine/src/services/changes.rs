@@ -22,6 +22,7 @@ impl Services {
     /// Prepares for a new or changed file. `active` counts only at the first registration, so a later region is inactive.
     pub(crate) fn register(&mut self, service: &Service) {
         self.compare_all_again();
+        self.pruned.remove(&service.about.name);
         let is_new = !self.by_name.contains_key(&service.about.name);
         let record = Arc::make_mut(self.by_name.entry(service.about.name.clone()).or_default());
         let is_dropped = |region: &String| !service.regions.contains(region);
@@ -46,6 +47,11 @@ impl Services {
         self.by_name.remove(name);
         self.set_stranded(name, None);
         self.changed.insert(name.to_owned());
+    }
+
+    /// Remembers where a service is active that is pruned at its home.
+    pub(crate) fn note_pruned(&mut self, service: &Service) {
+        self.pruned.insert(service.about.name.clone(), service.active.clone());
     }
 
     /// Takes the record of one service, if the others have it.

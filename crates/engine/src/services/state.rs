@@ -22,6 +22,9 @@ pub struct Services {
     /// By lost region: the services that have not served since its loss.
     #[serde(with = "since_5")]
     pub(super) stranded: BTreeMap<String, BTreeSet<String>>,
+    /// Where each service was active when it was pruned, until its name is registered again.
+    #[serde(with = "since_6")]
+    pub(super) pruned: BTreeMap<String, BTreeSet<String>>,
     /// The activations of the entry under way, which datasets have not followed yet.
     #[serde(skip)]
     pub(super) activations: Derived<Vec<Activation>>,
@@ -46,6 +49,10 @@ pub(crate) struct IsolationFacts {
 impl Services {
     pub(crate) fn by_name(&self) -> &BTreeMap<String, Arc<ServiceState>> {
         &self.by_name
+    }
+
+    pub(crate) fn active_when_pruned(&self, name: &str) -> Option<&BTreeSet<String>> {
+        self.pruned.get(name)
     }
 
     pub(crate) fn side(&self, service: &str, region: &str) -> Option<&Side> {

@@ -1,12 +1,14 @@
 //! Writes the audit's records from what a command has done.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
+
+use baton_plan::Automation;
 
 use crate::access::audit::AuditedCommand;
 use crate::access::state::AccessChange;
 use crate::command::Command;
 use crate::log::{Answer, Event, Moment, MoveResult, ServiceMove};
-use crate::plans::document::{ChangeSet, Document, DocumentId};
+use crate::plans::document::{ChangeSet, Document, DocumentId, DocumentKind};
 use crate::run::view::summary::listed;
 use crate::state::State;
 
@@ -17,7 +19,8 @@ const MAX_ITEMS: usize = 50;
 #[derive(Default)]
 pub(super) struct FactsBefore {
     moves: Vec<ServiceMove>,
-    losing_leases: BTreeSet<DocumentId>,
+    /// What a new file takes from a document that is registered.
+    losses: BTreeMap<DocumentId, String>,
     is_known_account: bool,
 }
 
@@ -27,10 +30,14 @@ impl State {
         match command {
             Command::MoveServices { wanted, .. } => facts.moves = self.plan_moves(wanted).unwrap_or_default(),
             Command::Apply { changes, .. } => {
-                let stored = changes.stored.iter().map(|(document, _)| document);
-                let losing =
-                    stored.filter(|one| matches!(one, Document::Automation(one) if self.removes_lease(one)));
-                facts.losing_leases = losing.map(Document::id).collect();
+                let automations = changes.stored.iter().filter_map(|(document, _)| match document {
+                    Document::Automation(one) => Some(one),
+                    _ => None,
+                });
+                facts.losses.extend(automations.filter_map(|one| self.describe_replacement(one)));
+            }
+            Command::RegisterAutomation { automation, .. } => {
+                facts.losses.extend(self.describe_replacement(automation))
             }
             Command::ChangeAccess { change: AccessChange::Admit(account), .. } => {
                 facts.is_known_account = self.access.accounts.contains_key(&account.id);
@@ -38,6 +45,16 @@ impl State {
             _ => {}
         }
         facts
+    }
+
+    fn describe_replacement(&self, new: &Automation) -> Option<(DocumentId, String)> {
+        let text = match new {
+            Automation::Dataset(dataset) => {
+                format!("with its home in {} instead of {}", dataset.home, self.replaced_home(dataset)?)
+            }
+            _ => self.removes_lease(new).then(|| "without its lease".to_owned())?,
+        };
+        Some((DocumentKind::from(new.kind()).id(&new.about().name), text))
     }
 
     pub(super) fn audit_answer(
@@ -53,6 +70,9 @@ impl State {
             (Command::Apply { changes, .. }, _) => {
                 let about = changes.set.as_ref().map(|set| format!("set {set}")).unwrap_or_default();
                 self.audit_items(at, &AuditedCommand { about, ..asked }, &documents(changes, before));
+            }
+            (Command::RegisterAutomation { .. }, _) if let Some(loss) = before.losses.values().next() => {
+                self.audit(at, AuditedCommand { about: format!("{} {loss}", asked.about), ..asked });
             }
             (Command::CorrectRun { run, .. }, _) => {
                 let changes =
@@ -117,9 +137,9 @@ impl State {
 
 /// Deletions come first, because the other documents keep the name of their operator.
 fn documents(changes: &ChangeSet, before: &FactsBefore) -> Vec<String> {
-    let describe = |id: &DocumentId| match before.losing_leases.contains(id) {
-        true => format!("{id} without its lease"),
-        false => id.to_string(),
+    let describe = |id: &DocumentId| match before.losses.get(id) {
+        Some(loss) => format!("{id} {loss}"),
+        None => id.to_string(),
     };
     let (all, deleted) = (changes.changed_ids(), changes.deleted.iter().map(|id| format!("deleted {id}")));
     deleted.chain(all.difference(&changes.deleted).map(describe)).collect()

@@ -59,8 +59,12 @@ impl State {
             let missing =
                 BTreeSet::from_iter(before.map(|approval| scope::name(run, &self.plans, *approval)));
             let Frame { version, params, .. } = &run.frames[*frame];
-            (!missing.is_empty())
-                .then(|| (*frame, ApprovedValues { version: *version, params: params.clone(), missing }))
+            (!missing.is_empty()).then(|| {
+                (
+                    *frame,
+                    ApprovedValues { version: *version, params: params.clone(), token: self.tokens, missing },
+                )
+            })
         };
         frames.iter().filter_map(of_frame).collect()
     }

@@ -1,8 +1,11 @@
 //! Keeps an apply from discarding what only the cluster knows: where things are, and what people have disabled.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use baton_plan::Automation;
 use baton_plan::automation::Kind;
 use baton_plan::dataset::Dataset;
+use baton_plan::service::Service;
 
 use super::prune::kept;
 use crate::automations::state::DisabledBy;
@@ -28,7 +31,50 @@ impl State {
             Automation::Dataset(dataset) => self.home_against_service(dataset),
             _ => None,
         });
-        pruned.chain(changed).collect()
+        pruned.chain(changed).chain(self.outdated_homes(changes)).collect()
+    }
+
+    /// An older commit must not bring a service back on the side that it has left, under its own name or an earlier one.
+    fn outdated_homes(&self, changes: &ChangeSet) -> Vec<Conflict> {
+        let regions = |service: &Service| BTreeSet::from_iter(service.regions.clone());
+        let created = Vec::from_iter(automations(changes).filter_map(|automation| match automation {
+            Automation::Service(new) if self.service(&new.about.name).is_none() => Some(new),
+            _ => None,
+        }));
+        let homes = BTreeSet::from_iter(created.iter().map(|new| (regions(new), &new.active)));
+        // By regions: a pruned service whose home no new one has. `None` if each of them may have been renamed.
+        let mut replaced = BTreeMap::new();
+        for old in self.pruned_services(changes) {
+            let entry = replaced.entry(regions(old)).or_insert(None);
+            if !homes.contains(&(regions(old), &old.active)) {
+                *entry = Some((&old.about.name, &old.active));
+            }
+        }
+        let conflicts = created.into_iter().filter_map(|new| {
+            let name = &new.about.name;
+            let namesake = || Some((name, self.services.active_when_pruned(name)?));
+            let (old, active) = replaced.get(&regions(new)).copied().unwrap_or_else(namesake)?;
+            let list = Vec::from_iter(active.iter().map(String::as_str)).join(", ");
+            let text = format!(
+                "it would take the place of service `{old}`, which was last active in {list}; write `active: [{list}]`, \
+                 or register it on purpose with `baton service register FILE`"
+            );
+            let conflict = Conflict::of(&DocumentKind::Service.id(name), Rejection::Refused(text));
+            (*active != new.active).then(|| Conflict { names: vec!["active".to_owned()], ..conflict })
+        });
+        conflicts.collect()
+    }
+
+    fn pruned_services<'a>(&'a self, changes: &'a ChangeSet) -> impl Iterator<Item = &'a Service> {
+        let ids = changes.deleted.iter().filter(|id| id.kind == DocumentKind::Service);
+        ids.filter_map(|id| Some(self.service(&id.name)?.0))
+    }
+
+    /// Remembers where the pruned services are active.
+    pub(super) fn keep_homes(&mut self, changes: &ChangeSet) {
+        for service in Vec::from_iter(self.pruned_services(changes).cloned()) {
+            self.services.note_pruned(&service);
+        }
     }
 
     fn difference_of_service(&self, name: &str) -> Option<String> {
@@ -77,7 +123,7 @@ impl State {
     }
 
     /// The present home of a dataset, if this file would give it another one.
-    fn replaced_home(&self, dataset: &Dataset) -> Option<&str> {
+    pub(crate) fn replaced_home(&self, dataset: &Dataset) -> Option<&str> {
         let (old, state) = self.dataset(&dataset.about.name)?;
         (old.home != dataset.home && state.home != dataset.home).then_some(&state.home)
     }
