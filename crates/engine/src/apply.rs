@@ -24,6 +24,7 @@ pub(crate) mod tick;
 pub(crate) mod triggers;
 
 use crate::access::name_matching;
+use crate::apply::reports::evaluate::GateFacts;
 use crate::apply::start::Start;
 use crate::command::{Batch, Command};
 use crate::log::{AdminAction, Answer, Moment, Rejection, Reply, Stamp, Subject, chain};
@@ -229,11 +230,24 @@ impl State {
                 self.answer_probe(at, instance, key, *answer, reason)
             }
             Command::Evaluate { run, step, subject, result } => {
-                self.evaluate(at, run, step, *subject, result, &[])
+                self.evaluate(at, run, step, *subject, result, GateFacts::default())
             }
-            Command::CloseGate { run, step, findings } => {
-                self.evaluate(at, run, step, Subject::Gate, &Ok(false), findings)
-            }
+            Command::CloseGate { run, step, findings } => self.evaluate(
+                at,
+                run,
+                step,
+                Subject::Gate,
+                &Ok(false),
+                GateFacts { findings, ignores_losses: false },
+            ),
+            Command::PassGate { run, step } => self.evaluate(
+                at,
+                run,
+                step,
+                Subject::Gate,
+                &Ok(true),
+                GateFacts { findings: &[], ignores_losses: true },
+            ),
             Command::RecordLeaderDrill { request, run, result } => {
                 self.apply_once(at, request, &("record leader drill", run), |state| {
                     state.record_leader_drill(at, run, result)

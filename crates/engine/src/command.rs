@@ -497,4 +497,11 @@ pub enum Command {
         /// The address, without a path. `None` if the leader serves no console.
         url: Option<String>,
     },
+    /// The leader has found that a gate holds, and that it would whatever its copies lose.
+    PassGate {
+        /// The run.
+        run: String,
+        /// The step's name.
+        step: String,
+    },
 }

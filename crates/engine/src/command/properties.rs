@@ -78,6 +78,7 @@ impl Command {
             AnswerProbe { .. } => (FIRST, SMALL, None, All, false),
             Evaluate { .. } => (FIRST, SMALL, None, All, false),
             CloseGate { .. } => (EXPLAINED_GATES, SMALL, None, All, false),
+            PassGate { .. } => (GUARDED_LOSSES, SMALL, None, All, false),
             Tick => (FIRST, SMALL, None, All, false),
             BeginEpoch { .. } => (FIRST, SMALL, None, All, false),
             Descend { .. } => (JOURNAL_OWNERS, SMALL, None, All, false),

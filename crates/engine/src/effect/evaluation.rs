@@ -97,6 +97,24 @@ impl Evaluation {
         }
         Command::Evaluate { run, step, subject, result }
     }
+
+    /// As [`Evaluation::answer`], for a real run. The guard must know whether a gate on data has judged a loss.
+    pub fn answer_for_guard(self, rules: Rules) -> Command {
+        let is_on_data =
+            rules.guards_losses() && self.subject == Subject::Gate && !self.facts.data.is_empty();
+        let without_losses = is_on_data.then(|| (self.expression.clone(), self.facts.clone()));
+        let answer = self.answer(rules);
+        let Some((gate, mut facts)) = without_losses else { return answer };
+        for copy in facts.data.values_mut().flat_map(BTreeMap::values_mut) {
+            (copy.loss_ms, copy.behind_ms) = (None, None);
+        }
+        match answer {
+            Command::Evaluate { run, step, result: Ok(true), .. } if gate.evaluate(&facts) == Ok(true) => {
+                Command::PassGate { run, step }
+            }
+            _ => answer,
+        }
+    }
 }
 
 /// A step's `success` and its facts as JSON, because only the agent sees the text before secrets are masked. It is empty

@@ -110,6 +110,7 @@ fn run_ids(command: &Command) -> impl Iterator<Item = &str> {
         | Command::Evaluate { run, .. }
         | Command::CorrectRun { run, .. }
         | Command::CloseGate { run, .. }
+        | Command::PassGate { run, .. }
         | Command::RecordLeaderDrill { run, .. }
         | Command::RecordForecast { run, .. }
         | Command::AddNote { run, .. }

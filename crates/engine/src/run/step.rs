@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use baton_plan::plan::{Setting, StepIndex};
-use baton_plan::stored::{since_2, since_3, since_4, since_5};
+use baton_plan::stored::{since_2, since_3, since_4, since_5, since_6};
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
@@ -326,6 +326,9 @@ pub struct StepState {
     /// If it is a gate that does not hold: the comparisons that are false, with their values.
     #[serde(with = "since_4")]
     pub(crate) findings: MostlyEmpty<Vec<String>>,
+    /// It is a gate on data that has held, and would have whatever the copies lose.
+    #[serde(with = "since_6")]
+    pub(crate) ignores_losses: bool,
 }
 
 /// From when to when a step was under way.

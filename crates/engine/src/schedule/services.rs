@@ -221,7 +221,7 @@ impl Transition<'_> {
         }
     }
 
-    fn awaits_step(&self, change: &Change, index: StepIndex) -> bool {
+    pub(super) fn awaits_step(&self, change: &Change, index: StepIndex) -> bool {
         self.services
             .side(&change.service, &change.region)
             .is_some_and(|side| side.activity.awaits(&self.run.id, index))

@@ -344,6 +344,10 @@ impl Services {
                 _ if has_gap => None,
                 Health::Down | Health::RunOut => side.history.stopped.or(Some(at.stamp)),
                 Health::Closed => side.history.stopped,
+                // Another stop changes nothing, and an activation has cleared the time.
+                Health::Unwatched if matches!(side.activity, Activity::Unknown(Doubt::Attempt { .. })) => {
+                    side.history.stopped
+                }
                 _ => None,
             }
         }));

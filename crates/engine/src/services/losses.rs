@@ -6,7 +6,7 @@ use baton_plan::service::Service;
 
 use crate::data::copies::CopyRef;
 use crate::data::state::DatasetState;
-use crate::log::Stamp;
+use crate::log::{RunStatus, Stamp};
 use crate::services::standing::{Records, file};
 use crate::services::warning::{Breach, LimitWarning, Loss};
 
@@ -107,20 +107,34 @@ impl<'a> Records<'a> {
                 !record.sides[*region].may_be_active(),
                 !has_agent,
                 !service.data.iter().all(|data| self.datasets.can_take_over(data, region, false)),
-                self.rules.guards_losses().then(|| self.worst_loss_s(service, region)),
+                self.rules.guards_losses().then(|| self.rank_by_loss(service, from, region)),
             )
         })
     }
 
-    /// In whole seconds, so that the choice among current copies does not change with each measurement.
-    fn worst_loss_s(&self, service: &Service, region: &str) -> u64 {
-        let moving = service
+    /// Sides within their objectives come first. Among these, an outage tries another one than that of its failed move.
+    fn rank_by_loss(&self, service: &Service, from: &str, region: &str) -> (bool, bool, u64) {
+        let (mut misses_objective, mut worst_s) = (false, 0);
+        for (dataset, _) in service
             .data
             .iter()
-            .filter(|data| self.dataset(data).is_some_and(|(_, state)| state.home != region));
-        moving
-            .map(|data| self.loss_ms(data, region, false).map_or(u64::MAX, |ms| ms / 1000))
-            .max()
-            .unwrap_or(0)
+            .filter_map(|data| self.dataset(data))
+            .filter(|(_, state)| state.home != region)
+        {
+            let status = self
+                .copy(&dataset.about.name, region)
+                .map(|copy| copy.status(self.now.wall_ms))
+                .unwrap_or_default();
+            misses_objective |=
+                status.loss_ms.is_none_or(|ms| dataset.rpo_ms.is_some_and(|rpo_ms| ms > rpo_ms));
+            // A current copy that is away for a moment beats an old backup. Whole seconds keep the choice steady.
+            worst_s = worst_s.max(status.loss_ms.or(status.behind_ms).map_or(u64::MAX, |ms| ms / 1000));
+        }
+        let name = &service.about.name;
+        let has_failed = self.services.newest_move(name).is_some_and(|newest| {
+            (newest.from.as_deref(), newest.to.as_deref()) == (Some(from), Some(region))
+                && matches!(newest.end, Some((RunStatus::Failed | RunStatus::Undone, _)))
+        });
+        (misses_objective, !misses_objective && has_failed && self.is_still_down(name, from), worst_s)
     }
 }

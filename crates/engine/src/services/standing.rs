@@ -187,11 +187,13 @@ impl<'a> Records<'a> {
 
     /// Whether a side that was down serves again, has been replaced, or was stopped on purpose.
     pub(crate) fn is_outage_over(&self, name: &str, region: &str) -> bool {
-        let Some(((_, record), side)) = self.find(name).zip(self.services.side(name, region)) else {
+        let Some(((service, record), side)) = self.find(name).zip(self.services.side(name, region)) else {
             return true;
         };
         self.down_since_ms(name, region).is_none()
-            && (self.serving(name).next().is_some()
+            && (self
+                .serving(name)
+                .any(|other| other != region || !self.regions.awaits_check(service, region, side))
                 || !record.last_active.contains(region)
                 || side.history.is_stopped_on_purpose)
     }

@@ -280,7 +280,7 @@ impl Side {
     /// Notes that something activates it now.
     pub(super) fn activate(&mut self, at: Moment) {
         (self.activated, self.isolated_by, self.is_isolated) = (at.index, None, false);
-        (self.history.returned_ms, self.history.check_due_ms) = (None, None);
+        (self.history.returned_ms, self.history.check_due_ms, self.history.stopped) = (None, None, None);
     }
 }
 

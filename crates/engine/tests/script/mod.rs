@@ -75,7 +75,7 @@ impl Script {
             let if_writing_ms = self.state.loss_if_writing_ms(&asked.run, &data, &region, self.now());
             asked.losses.by_copy.extend(if_writing_ms.map(|ms| ((data, region), ms)));
         }
-        asked.answer(self.state.rules())
+        asked.answer_for_guard(self.state.rules())
     }
 
     fn apply(&mut self, command: Command) -> Vec<String> {

@@ -105,7 +105,9 @@ pub(super) async fn reopen_gates(
         term.cluster.read(|state| copies::add_facts(state, copies, began, &mut gate));
         let rules = term.cluster.read(State::rules);
         let answer = run_blocking(move || evaluate_with_deadline(gate, rules, turn)).await;
-        if let Ok(Ok(command @ Command::Evaluate { result: Ok(true), .. })) = answer {
+        if let Ok(Ok(command @ (Command::Evaluate { result: Ok(true), .. } | Command::PassGate { .. }))) =
+            answer
+        {
             // If this fails, the next measurement tries again.
             term.proposer.propose(command).await.ok()?;
         }
@@ -120,12 +122,12 @@ fn evaluate_with_deadline(
     turn: OwnedSemaphorePermit,
 ) -> Result<Command, String> {
     if !has_threads() {
-        return Ok(evaluation.answer(rules));
+        return Ok(evaluation.answer_for_guard(rules));
     }
     let (answer, answered) = std::sync::mpsc::channel();
     let evaluate = move || {
         // Nobody receives the answer after the deadline.
-        let _ = answer.send(evaluation.answer(rules));
+        let _ = answer.send(evaluation.answer_for_guard(rules));
         drop(turn);
     };
     let spawned = std::thread::Builder::new().name("condition".into()).spawn(evaluate);

@@ -145,6 +145,7 @@ fn audited_command(command: &Command) -> Option<AuditedCommand<'_>> {
         | Command::AnswerProbe { .. }
         | Command::Evaluate { .. }
         | Command::CloseGate { .. }
+        | Command::PassGate { .. }
         | Command::Tick
         | Command::BeginEpoch { .. }
         | Command::Recount { .. }

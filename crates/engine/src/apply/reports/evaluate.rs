@@ -6,6 +6,13 @@ use crate::run::step::Status;
 use crate::schedule::transition::Transition;
 use crate::state::State;
 
+/// What the leader has found about a gate, beside its value.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct GateFacts<'a> {
+    pub(crate) findings: &'a [String],
+    pub(crate) ignores_losses: bool,
+}
+
 impl State {
     /// Takes the value of a step's expression. The leader evaluates it outside of apply, and only the result is
     /// replicated, so members with different evaluators cannot disagree.
@@ -16,7 +23,7 @@ impl State {
         step: &str,
         subject: Subject,
         result: &Result<bool, String>,
-        findings: &[String],
+        GateFacts { findings, ignores_losses }: GateFacts<'_>,
     ) -> Reply {
         let run = self.run(id)?;
         let index = self.find_step(run, step)?;
@@ -50,6 +57,7 @@ impl State {
                 (Subject::Gate, Ok(value)) => {
                     let state = transition.state(index);
                     (state.gate, state.findings) = (Some(*value), findings.to_vec().into());
+                    state.ignores_losses = ignores_losses;
                 }
                 (_, Err(why)) => {
                     transition.fail(index, format!("its condition could not be evaluated: {why}"))

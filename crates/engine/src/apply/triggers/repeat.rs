@@ -7,6 +7,7 @@ use baton_plan::plan::{Action, OnFailure, Step};
 
 use crate::automations::state::Registered;
 use crate::log::{Choice, Event, Moment, Resolution, RunStatus, SYSTEM_OPERATOR};
+use crate::run::intent::changed_services;
 use crate::run::state::Run;
 use crate::run::step::{Status, StepState};
 use crate::run::{isolating, scope};
@@ -35,16 +36,18 @@ impl State {
         }
         let ended =
             self.touched.iter().filter_map(|id| self.runs.get(id)).filter(|run| run.ended == Some(at));
-        for run in Vec::from_iter(ended.filter(|run| run.trigger().is_some()).cloned()) {
+        for run in Vec::from_iter(
+            ended.filter(|run| run.services.requested().is_some() || run.trigger().is_some()).cloned(),
+        ) {
+            self.end_repeats_after(at, &run);
+            self.doubt_recovery(at, &run);
             let Some((one, condition, region)) = self.down_trigger_of(&run) else { continue };
             let known = one.state.failures(region).unwrap_or_default();
             if known.index == at.index {
                 continue;
             }
-            let is_withdrawn = |event: &Event| matches!(event, Event::RunCanceling { operator, .. } if operator == SYSTEM_OPERATOR);
-            let has_failed = run.status != RunStatus::Succeeded
-                && !run.timeline.iter().any(|entry| is_withdrawn(&entry.event))
-                && !self.records().is_outage_over(&condition.service, region);
+            let has_failed =
+                is_unsuccessful(&run) && !self.records().is_outage_over(&condition.service, region);
             let backoff_ms = (MIN_BACKOFF_MS << known.count.min(u32::BITS)).min(MAX_BACKOFF_MS);
             let repeat_ms = (has_failed && self.can_repeat(&run)).then_some(at.stamp.time_ms + backoff_ms);
             let failures = Failures { count: known.count.saturating_add(1), index: at.index, repeat_ms };
@@ -57,6 +60,42 @@ impl State {
             }
             self.set_failures(&name, region, has_failed.then_some(failures));
             self.automations.alarm_at(repeat_ms);
+        }
+    }
+
+    /// Leaves an outage to the person whose run for that service was canceled, or has failed with a lasting effect.
+    fn end_repeats_after(&mut self, at: Moment, run: &Run) {
+        if run.drill || !is_unsuccessful(run) || self.can_repeat(run) {
+            return;
+        }
+        let changed = changed_services(run, &self.plans);
+        let mut ended = Vec::new();
+        for (name, one) in self.automations.enabled(Kind::Trigger) {
+            let condition = one.automation.service_condition().filter(|one| changed.contains(&*one.service));
+            let Some((service, _)) = condition.and_then(|condition| self.service(&condition.service)) else {
+                continue;
+            };
+            for (side, region) in service.regions.iter().enumerate() {
+                let earlier = one.state.failures(region).filter(|failures| failures.index < at.index);
+                ended.extend(earlier.map(|failures| (name.clone(), side, region.clone(), failures)));
+            }
+        }
+        for (name, side, region, failures) in ended {
+            self.held_starts.remove(&name, Condition::Side(side));
+            self.set_failures(&name, &region, Some(Failures { repeat_ms: None, ..failures }));
+        }
+    }
+
+    /// The undo of a stop makes the side active again, but only its check can tell that the outage is over.
+    fn doubt_recovery(&mut self, at: Moment, run: &Run) {
+        if let Some((_, condition, region)) = self.down_trigger_of(run)
+            && is_unsuccessful(run)
+            && let Some((service, _)) = self.service(&condition.service)
+            && service.check.is_some()
+            && self.records().active(&service.about.name).any(|active| active == region)
+            && !self.is_check_due(&service.about.name, region)
+        {
+            self.services.expect_check(at, (&service.about.name.clone(), region));
         }
     }
 
@@ -159,4 +198,11 @@ impl State {
             began_ms: Some(since_ms),
         })
     }
+}
+
+/// Whether a run has ended without success, and not because Baton has found it needless.
+fn is_unsuccessful(run: &Run) -> bool {
+    let is_withdrawn =
+        |event: &Event| matches!(event, Event::RunCanceling { operator, .. } if operator == SYSTEM_OPERATOR);
+    run.status != RunStatus::Succeeded && !run.timeline.iter().any(|entry| is_withdrawn(&entry.event))
 }

@@ -22,11 +22,11 @@ const MEASUREMENT_TIMEOUT_MS: u64 = 5000;
 impl Transition<'_> {
     /// Objects if the step, or its undo, leads to a loss that nobody has accepted.
     pub(super) fn judge_losses(&self, index: StepIndex) -> Option<Verdict> {
-        if !self.rules.guards_losses() || self.datasets.is_empty() || self.has_tried(index) {
+        if !self.rules.guards_losses() || self.datasets.is_empty() {
             return None;
         }
         let changes = self.changes_with_isolation(index);
-        changes.iter().find_map(|change| {
+        changes.iter().filter(|change| !self.has_tried(index, change)).find_map(|change| {
             let (service, _) = self.records().find(&change.service)?;
             service.data.iter().find_map(|data| match change.activates {
                 true => self.judge_activation(index, change, data),
@@ -35,15 +35,16 @@ impl Transition<'_> {
         })
     }
 
-    /// Whether an attempt may have done the work. The measurements no longer say what it loses then.
-    fn has_tried(&self, index: StepIndex) -> bool {
+    /// Whether an attempt may have done the work, and nobody has said otherwise since. The measurements no longer say what it loses then.
+    fn has_tried(&self, index: StepIndex, change: &Change) -> bool {
         let finished = self.run.services.progress().get(&index).map_or(0, |progress| progress.attempts);
         let is_only_granted = |attempt: &Attempt| attempt.is_under_way() && attempt.is_assumed_begun();
-        self.run.steps[index].attempts.iter().skip(finished).any(|attempt| {
-            attempt.direction == self.direction(index)
-                && !is_only_granted(attempt)
-                && !self.is_without_effect(index, attempt)
-        })
+        self.awaits_step(change, index)
+            && self.run.steps[index].attempts.iter().skip(finished).any(|attempt| {
+                attempt.direction == self.direction(index)
+                    && !is_only_granted(attempt)
+                    && !self.is_without_effect(index, attempt)
+            })
     }
 
     fn judge_activation(&self, index: StepIndex, change: &Change, data: &str) -> Option<Verdict> {
@@ -128,6 +129,7 @@ impl Transition<'_> {
     fn has_passed_gate(&self, index: StepIndex, (data, region): (&str, &str), limit_ms: u64) -> bool {
         let is_passed = |(other, state): (StepIndex, &StepState)| {
             state.gate.is_some()
+                && !state.ignores_losses
                 && matches!(state.status, Status::Succeeded | Status::Skipped)
                 && matches!(&self.work(other).action, Action::Gate(gate) if gate.expression.judges_loss(data, region))
                 && state.times().1.is_some_and(|at| self.still_counts(at.time_ms, (data, region), limit_ms))

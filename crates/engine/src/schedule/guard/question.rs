@@ -6,6 +6,7 @@ use crate::log::{Choice, Direction, Event, Rejection};
 use crate::run::reason::Reason;
 use crate::run::step::{Signoff, Status};
 use crate::run::step_decision::StepDecision;
+use crate::run::view::calls::Call;
 use crate::schedule::blocker::Blocker;
 use crate::schedule::guard::destination::awaits_own_probe;
 use crate::schedule::guard::fence::awaits_fence;
@@ -144,6 +145,8 @@ impl Transition<'_> {
             && let Reason::ServiceLimit(warning) = reason.cause().into_owned()
         {
             self.run.guard.note_override(self.at, *warning);
+            // Another objection at this step is news.
+            self.run.notified.remove(&Call::Objection(index));
         }
         let about = match self.guard(index) {
             Verdict::Ask { question, about } if reason.is(&question) => about,

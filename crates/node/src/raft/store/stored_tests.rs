@@ -521,6 +521,11 @@ fn write_log(version: u32) -> Writer {
             let apply = Command::Apply { request: writer.request(), digest: "digest".into(), changes };
             writer.apply(apply).expect("the plan joins its set");
         }
+        if version >= 6 {
+            writer
+                .apply(Command::PassGate { run: "site-1".into(), step: "lag".into() })
+                .expect("it is ignored");
+        }
         for name in ["old", "drilled"] {
             writer.register(&format!("\nkind: Plan\nmetadata: {{name: {name}}}\n{WAITING}"));
         }
