@@ -160,7 +160,8 @@ impl Lease {
         self.keeper(side).is_some() && !self.has_fault(side)
     }
 
-    fn has_confirmed(&self, side: Side) -> bool {
+    /// Whether the keeper of a side is heard, and has journaled the present permit.
+    pub fn has_confirmed(&self, side: Side) -> bool {
         self.is_current && self.keeper(side).is_some_and(|status| status.permit == self.permit)
     }
 
@@ -223,6 +224,15 @@ impl Lease {
         }
         self.lasts_ms = lasts_ms;
         self.advance(now_ms);
+    }
+
+    /// As [`Lease::set_terms`], but a timed permit can still end by waiting. Its holder runs the old timer or the new one.
+    pub fn change_terms(&mut self, lasts_ms: Option<u64>, now_ms: u64) {
+        let old_ms = self.timer_ms;
+        self.set_terms(lasts_ms, now_ms);
+        if let Some(&Permit { grant: Grant::Timed(new_ms), .. }) = self.permit() {
+            self.timer_ms = self.timer_ms.or(old_ms.map(|old_ms| old_ms.max(new_ms)));
+        }
     }
 
     /// Forgets all that a keeper has confirmed, as after a restore. Later numbers will be higher than `number`.

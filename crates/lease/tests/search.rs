@@ -325,7 +325,7 @@ impl Search {
                 }
                 self.elect(world);
             }
-            Disturbance::Terms(lasts_ms) => world.lease.set_terms(Some(lasts_ms), 0),
+            Disturbance::Terms(lasts_ms) => world.lease.change_terms(Some(lasts_ms), 0),
             // The engine refuses this while a side is closed that may write.
             Disturbance::RemoveAndAdd => {
                 world.lease.permit().filter(|permit| permit.is_followed && world.claimed.is_none())?;

@@ -41,7 +41,11 @@ check_standby() {
   [ "$mode/$has_keeper" = ready/true ] || return 0
   feeds=$(run_sql "$standby" "SELECT string_agg(subname, ', ') FROM pg_subscription WHERE subenabled")
   [ -z "$feeds" ] ||
-    refuse "a primary that its lease has closed would go on consuming the subscriptions $feeds, and the new one would skip those rows; disable them, or write the kit without automatic=true"
+    refuse "a primary that its lease has closed would go on consuming the subscriptions $feeds, and the new one would skip those rows; write the kit without automatic=true, or disable them"
+  for server in "$standby" "$primary"; do
+    [ "$(run_sql "$server" 'SHOW update_process_title')" != off ] ||
+      refuse "a closed primary would not hand over its log, because update_process_title is off; turn it on in both servers"
+  done
 }
 
 check_primary() {

@@ -280,6 +280,12 @@ changes! {
     /// Keepers report why they cannot close a side or journal a permit, and the lease does not rely on them then.
     KEEPER_PROBLEMS = 6 => heeds_keeper_problems;
 
+    /// A permit passes to a side only after its keeper has confirmed the revocation.
+    CONFIRMED_REVOCATION = 6 => awaits_confirmed_revocation;
+
+    /// A timed permit can end by waiting while its holder has not confirmed another `lasts`.
+    LONGER_TIMER = 6 => keeps_longer_timer;
+
     // Cluster version 6: administration.
 
     /// A prune keeps a service that is away from home or in doubt, and a pruned trigger stays disabled.

@@ -141,7 +141,8 @@ impl StartArgs {
         for (service, address) in self.forget {
             config.forgotten.entry(service).or_default().push(address);
         }
-        logging::start(self.log_format, false);
+        // A keeper that waits for its log would renew nothing.
+        let _log = logging::start_lossy(self.log_format);
         accept_invitation(invited, config.certs.as_deref(), &config.servers).await?;
         Ok(keeper::run(config, Box::pin(shutdown_signal())).await?)
     }

@@ -4,7 +4,9 @@ use std::io::IsTerminal;
 
 use baton_observe::{STAGE, Stopwatch};
 use clap::ValueEnum;
+use tracing_appender::non_blocking::{NonBlockingBuilder, WorkerGuard};
 use tracing_subscriber::filter::{LevelFilter, Targets};
+use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::fmt::format::FmtSpan;
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
@@ -15,6 +17,7 @@ use crate::output::stderr;
 
 /// The default filter. It turns off `openraft::raft`, because the callers log those errors themselves.
 const DEFAULT_FILTER: &str = "info,openraft=error,openraft::raft=off,sled=warn";
+const MAX_WAITING_LINES: usize = 1000;
 
 /// The format of log lines.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
@@ -29,6 +32,22 @@ pub(crate) enum LogFormat {
 /// Starts logging. The default level is `info`, and `BATON_LOG` can change it (`debug`, `baton_node=trace`, …). With
 /// `stage=debug`, each stage of a step is a span that logs its duration. `observed` stages are measured for monitoring.
 pub(crate) fn start(format: LogFormat, observed: bool) {
+    start_with(|| stderr::Escaped, format, observed);
+}
+
+/// Starts a log that drops lines instead of waiting for stderr. Dropping the result writes the last lines.
+pub(crate) fn start_lossy(format: LogFormat) -> WorkerGuard {
+    let (writer, guard) =
+        NonBlockingBuilder::default().buffered_lines_limit(MAX_WAITING_LINES).finish(stderr::Escaped);
+    start_with(writer, format, false);
+    guard
+}
+
+fn start_with(
+    writer: impl for<'a> MakeWriter<'a> + Send + Sync + 'static,
+    format: LogFormat,
+    observed: bool,
+) {
     let filter = variable("BATON_LOG").map(|wanted| filter(&wanted.to_string_lossy())).transpose();
     let filter = filter.unwrap_or_else(|why| {
         stderr::print_line(format!("warning: {why}. It is ignored"));
@@ -37,7 +56,7 @@ pub(crate) fn start(format: LogFormat, observed: bool) {
     let filter = filter.unwrap_or_else(|| EnvFilter::new(DEFAULT_FILTER));
     let colour = std::io::stderr().is_terminal() && variable("NO_COLOR").is_none();
     let lines = tracing_subscriber::fmt::layer()
-        .with_writer(|| stderr::Escaped)
+        .with_writer(writer)
         // Spans log their duration when they close.
         .with_span_events(FmtSpan::CLOSE);
     // Another log may have been started before, by a test.

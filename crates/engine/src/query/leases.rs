@@ -142,7 +142,10 @@ impl State {
             let what = format!("{name} is closed in {region} until a step with `follows` has made it a copy");
             (what, next.unwrap_or_else(|| "baton plan list".to_owned()))
         } else if !status.is_listening {
-            (format!("no server listens on a port that the keeper of {name} in {region} protects"), on_host)
+            (
+                format!("no server listens on a port that the keeper of {name} in {region} protects"),
+                format!("on the host in {region}: check the server, and the keeper's --protect"),
+            )
         } else {
             return None;
         };

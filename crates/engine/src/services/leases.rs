@@ -2,6 +2,7 @@
 
 use baton_lease::{Health, Lease, Observation};
 use baton_plan::service::{Service, lock_of_service};
+use baton_plan::since::Rules;
 
 use crate::log::{Moment, Rejection};
 use crate::services::changes::SideKey;
@@ -41,11 +42,12 @@ impl Services {
     }
 
     /// Follows the `lease` of a new file. Tokens rise across restores, so the numbers of permits begin above `token`.
-    pub(crate) fn register_lease(&mut self, at: Moment, service: &Service, token: u64) {
+    pub(crate) fn register_lease(&mut self, at: Moment, service: &Service, token: u64, rules: Rules) {
         let name = &service.about.name;
         let new = || Some(Lease::new(service.regions.clone().try_into().ok()?, service.lease_ms?, token));
         if let Some(mut lease) = self.by_name[name].lease().cloned().or_else(new) {
-            lease.set_terms(service.lease_ms, at.stamp.time_ms);
+            let set = if rules.keeps_longer_timer() { Lease::change_terms } else { Lease::set_terms };
+            set(&mut lease, service.lease_ms, at.stamp.time_ms);
             self.set_lease(at, name, lease);
         }
     }

@@ -6,8 +6,8 @@ use baton_lease::{Coverage, Fault, Observation, Promises, Status};
 use super::Script;
 
 impl Script {
-    /// `keepers SERVICE [REGION…] [run-out|over] [down] [unfit] [REGION:gap] [REGION:full]`: the keepers in these regions confirm each
-    /// permit until none is new, unless their disk is full.
+    /// `keepers SERVICE [REGION…] [run-out|over] [down] [unfit] [REGION:gap] [REGION:full] [REGION:dead]`: the keepers in these regions
+    /// confirm each permit until none is new, unless their disk is full or they have died a moment ago.
     pub(super) fn keepers(&mut self, words: &[&str]) -> Vec<String> {
         let mut lines = Vec::new();
         while let Some(lease) = self.state.trusted_lease(words[1]) {
@@ -20,6 +20,9 @@ impl Script {
                 let has = |problem: &str| words.contains(&&*format!("{}:{problem}", lease.regions()[side]));
                 if has("gap") {
                     status.coverage = Coverage::Misses(([0, 0, 0, 0], 5432).into());
+                }
+                if has("dead") {
+                    return lease.keeper(side).cloned();
                 }
                 if has("full") {
                     status.permit = lease.keeper(side).and_then(|known| known.permit.clone());

@@ -29,7 +29,7 @@ impl State {
             self.records().require_active_regions(service)?;
             self.records().check_lease_change(&service.about.name, Some(service))?;
             self.services.register(service);
-            self.services.register_lease(at, service, self.tokens);
+            self.services.register_lease(at, service, self.tokens, self.rules());
         }
         Ok(())
     }

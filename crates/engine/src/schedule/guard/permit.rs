@@ -38,6 +38,16 @@ impl Transition<'_> {
                 return Some(question);
             }
             next.declare_off(other, self.now_ms());
+        } else if self.rules.awaits_confirmed_revocation()
+            && let Some(permit) = lease.permit().filter(|permit| permit.holder == other)
+            && (permit.grants(other) || !lease.has_confirmed(own))
+        {
+            // A keeper that has just died still counts as heard. Only a person could take a permit back from it.
+            next = lease.clone();
+            next.revoke(other, self.now_ms());
+            if next == *lease {
+                return Some(Verdict::Wait(Blocker::Lease));
+            }
         }
         if next != *lease {
             return Some(Verdict::ChangeLease(service.clone(), Box::new(next)));
