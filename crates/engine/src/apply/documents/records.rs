@@ -86,8 +86,8 @@ impl State {
                 || !side.history.late_stops.is_empty();
             if may_change || matches!(activity, Activity::Unknown(_)) {
                 return Some(format!(
-                    "it is in doubt in {region}; say what is true there with `baton service set {name} {region} \
-                     active|inactive --reason \"…\"`"
+                    "it is in doubt in {region}; if it is stopped there, say `baton service set {name} {region} \
+                     inactive --reason \"…\"`, and otherwise the same with `active`"
                 ));
             }
             (*activity != Activity::of(service.active.contains(region))).then(|| {
