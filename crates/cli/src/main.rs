@@ -64,8 +64,7 @@ fn main() -> ExitCode {
     let format = Format::requested(&matches);
     let exit = run(arguments.command).map_or_else(|failure| failure.print(format), ExitCode::from);
     if format == Format::Table
-        && output::suggestions::has_suggested()
-        && let Some(name) = arguments::connection::unusual_context(&matches)
+        && let Some(name) = output::suggestions::missing_context()
     {
         let text =
             format!("warning: add `--context {name}` to the commands above, or they go to another cluster");

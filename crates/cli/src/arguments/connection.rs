@@ -10,7 +10,7 @@ use clap::{ArgMatches, FromArgMatches};
 
 use crate::contexts::{Context, Contexts, identity};
 use crate::failure::Failure;
-use crate::output::prompt;
+use crate::output::{prompt, suggestions};
 
 /// The default of `--timeout`.
 pub(crate) const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -132,7 +132,21 @@ impl Connection {
     pub(crate) fn client(&self) -> Result<Client, Failure> {
         let target = self.target()?;
         prompt::set_heading(|| target.describe());
+        if let Some(name) = target.context.as_ref().filter(|name| self.needs_context_flag(name)) {
+            suggestions::need_context(name);
+        }
         Ok(target.connect()?.with_deadline(self.timeout.unwrap_or(DEFAULT_TIMEOUT)))
+    }
+
+    /// Whether a command without the given `--context` would go to another cluster than this one.
+    fn needs_context_flag(&self, name: &str) -> bool {
+        let usual = || Connection {
+            flags: GivenFlags { has_context: false, has_servers_or_certs: false },
+            context: variable("BATON_CONTEXT").and_then(|name| name.into_string().ok()),
+            ..self.clone()
+        };
+        self.flags.has_context
+            && usual().target().ok().and_then(|usual| usual.context).as_deref() != Some(name)
     }
 }
 
@@ -174,22 +188,6 @@ impl Target {
         let user = self.user().map_or("without a login".to_owned(), |user| format!("as {user}"));
         format!("cluster {name}, {user}")
     }
-}
-
-/// The context that `--context` names, if a command without that flag would go to another cluster.
-pub(crate) fn unusual_context(mut matches: &ArgMatches) -> Option<String> {
-    while let Some((_, below)) = matches.subcommand() {
-        matches = below;
-    }
-    if !matches.ids().any(|id| id == "Connection") {
-        return None;
-    }
-    let connection = Connection::from_arg_matches(matches).ok().filter(|one| one.flags.has_context)?;
-    let name = connection.target().ok()?.context?;
-    let flags = GivenFlags { has_context: false, has_servers_or_certs: false };
-    let usual =
-        Connection { flags, context: std::env::var("BATON_CONTEXT").ok(), ..connection }.target().ok();
-    (usual.and_then(|usual| usual.context).as_ref() != Some(&name)).then_some(name)
 }
 
 /// Where to ask for a certificate.
