@@ -83,8 +83,9 @@ impl Secrets {
         let address = address.trim().split_once("://").map_or(address.trim(), |(_, rest)| rest);
         let Some((login, _)) = address.rsplit_once('@') else { return };
         let Some((_, password)) = login.split_once(':') else { return };
-        let spellings =
-            [login, password].into_iter().flat_map(|text| [text.to_owned(), spelling::percent_decoded(text)]);
+        let spellings = [login, password].into_iter().flat_map(|text| {
+            [text.to_owned(), percent_encoding::percent_decode_str(text).decode_utf8_lossy().into_owned()]
+        });
         let long =
             spellings.filter(|text| text.len() >= MIN_MASKED_LINE).flat_map(|text| whole_encodings(&text));
         let texts = Vec::from_iter(long.chain([format!("{login}@")]));

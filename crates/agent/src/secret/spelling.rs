@@ -30,20 +30,6 @@ pub(super) fn mask(text: &[u8], secrets: &[String]) -> Vec<u8> {
     masked
 }
 
-/// A part of a URL without its escapes.
-pub(super) fn percent_decoded(text: &str) -> String {
-    let mut parts = text.split('%');
-    let mut bytes = Vec::from(parts.next().unwrap_or_default());
-    for part in parts {
-        match part.split_at_checked(2).and_then(|(hex, rest)| Some((u8::from_str_radix(hex, 16).ok()?, rest)))
-        {
-            Some((byte, rest)) => bytes.extend([byte].into_iter().chain(rest.bytes())),
-            None => bytes.extend(format!("%{part}").bytes()),
-        }
-    }
-    String::from_utf8_lossy(&bytes).into_owned()
-}
-
 /// The rest of a text that begins with the secret.
 fn after_secret<'a>(text: &'a [u8], secret: &str) -> Option<&'a [u8]> {
     // An escape can begin like the character itself, as `%25` does, so both readings are tried.

@@ -123,6 +123,14 @@ impl ChangeSet {
         let stored = self.stored.iter().map(|(document, _)| document.id());
         stored.chain(self.joined.union(&self.deleted).cloned()).collect()
     }
+
+    /// The automations that it stores.
+    pub(crate) fn automations(&self) -> impl Iterator<Item = &Automation> {
+        self.stored.iter().filter_map(|(document, _)| match document {
+            Document::Automation(automation) => Some(&**automation),
+            _ => None,
+        })
+    }
 }
 
 /// Why a document does not fit the others, or the state.

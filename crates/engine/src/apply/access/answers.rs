@@ -8,7 +8,7 @@ use crate::access::audit::AuditedCommand;
 use crate::access::state::AccessChange;
 use crate::command::Command;
 use crate::log::{Answer, Event, Moment, MoveResult, ServiceMove};
-use crate::plans::document::{ChangeSet, Document, DocumentId, DocumentKind};
+use crate::plans::document::{ChangeSet, DocumentId, DocumentKind};
 use crate::run::view::summary::listed;
 use crate::state::State;
 
@@ -30,11 +30,7 @@ impl State {
         match command {
             Command::MoveServices { wanted, .. } => facts.moves = self.plan_moves(wanted).unwrap_or_default(),
             Command::Apply { changes, .. } => {
-                let automations = changes.stored.iter().filter_map(|(document, _)| match document {
-                    Document::Automation(one) => Some(one),
-                    _ => None,
-                });
-                facts.losses.extend(automations.filter_map(|one| self.describe_replacement(one)));
+                facts.losses.extend(changes.automations().filter_map(|one| self.describe_replacement(one)));
             }
             Command::RegisterAutomation { automation, .. } => {
                 facts.losses.extend(self.describe_replacement(automation))

@@ -27,8 +27,12 @@ impl State {
             needed.extend(named.map(|reference| reference.to).chain([own]).map(|id| (id, run)));
         }
         let obstacles = changes.deleted.iter().filter_map(|id| match needed.get(id) {
-            Some(run) => Some(kept(id, &format!("run `{run}` has not ended; wait for it, or cancel it"))),
-            None => (self.sets.get(id) != changes.set.as_ref()).then(|| kept(id, "it has left the set")),
+            Some(run) => {
+                Some(cannot_prune(id, &format!("run `{run}` has not ended; wait for it, or cancel it")))
+            }
+            None => {
+                (self.sets.get(id) != changes.set.as_ref()).then(|| cannot_prune(id, "it has left the set"))
+            }
         });
         obstacles.collect()
     }
@@ -62,11 +66,11 @@ impl State {
         services.retain(|service, (_, before)| self.count_recoveries(service) < *before);
         services
             .iter()
-            .map(|(service, (id, _))| kept(id, &format!("service `{service}` has no other recovery")))
+            .map(|(service, (id, _))| cannot_prune(id, &format!("service `{service}` has no other recovery")))
             .collect()
     }
 }
 
-pub(super) fn kept(id: &DocumentId, reason: &str) -> Conflict {
+pub(super) fn cannot_prune(id: &DocumentId, reason: &str) -> Conflict {
     Conflict::of(id, Rejection::Refused(format!("it cannot be pruned, because {reason}")))
 }

@@ -7,10 +7,10 @@ use baton_plan::automation::Kind;
 use baton_plan::dataset::Dataset;
 use baton_plan::service::Service;
 
-use super::prune::kept;
+use super::prune::cannot_prune;
 use crate::automations::state::DisabledBy;
 use crate::log::Rejection;
-use crate::plans::document::{ChangeSet, Conflict, Document, DocumentId, DocumentKind};
+use crate::plans::document::{ChangeSet, Conflict, DocumentId, DocumentKind};
 use crate::services::state::Activity;
 use crate::state::State;
 
@@ -25,9 +25,12 @@ impl State {
                 _ => None,
             }?;
             let delete = format!("`baton {} delete {}` deletes it on purpose", kind.command(), id.name);
-            Some(kept(id, &format!("{difference}. {delete}, and `--adopt` takes it into another set")))
+            Some(cannot_prune(
+                id,
+                &format!("{difference}. {delete}, and `--adopt` takes it into another set"),
+            ))
         });
-        let changed = automations(changes).filter_map(|automation| match automation {
+        let changed = changes.automations().filter_map(|automation| match automation {
             Automation::Dataset(dataset) => self.home_against_service(dataset),
             _ => None,
         });
@@ -37,7 +40,7 @@ impl State {
     /// An older commit must not bring a service back on the side that it has left, under its own name or an earlier one.
     fn outdated_homes(&self, changes: &ChangeSet) -> Vec<Conflict> {
         let regions = |service: &Service| BTreeSet::from_iter(service.regions.clone());
-        let created = Vec::from_iter(automations(changes).filter_map(|automation| match automation {
+        let created = Vec::from_iter(changes.automations().filter_map(|automation| match automation {
             Automation::Service(new) if self.service(&new.about.name).is_none() => Some(new),
             _ => None,
         }));
@@ -134,7 +137,7 @@ impl State {
         for id in &changes.deleted {
             let Some((old, disabled)) = self.disabled(id) else { continue };
             let is_new = |one: &&Automation| self.automations.get(one.kind(), &one.about().name).is_none();
-            let successors = automations(changes).filter(|one| has_same_job(old, one)).filter(is_new);
+            let successors = changes.automations().filter(|one| has_same_job(old, one)).filter(is_new);
             kept.extend(
                 successors.chain([old]).map(|one| (one.kind(), one.about().name.clone(), disabled.clone())),
             );
@@ -166,13 +169,6 @@ impl State {
         matches!(automation, Automation::Service(new) if new.lease_ms.is_none()
             && self.service(&new.about.name).is_some_and(|(old, _)| old.lease_ms.is_some()))
     }
-}
-
-fn automations(changes: &ChangeSet) -> impl Iterator<Item = &Automation> {
-    changes.stored.iter().filter_map(|(document, _)| match document {
-        Document::Automation(automation) => Some(&**automation),
-        _ => None,
-    })
 }
 
 fn has_same_job(old: &Automation, new: &Automation) -> bool {
