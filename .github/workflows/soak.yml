@@ -35,11 +35,11 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        arguments: [processes, kits, leases, game-day]
+        arguments: [processes, trials, stories, leases, game-day]
     runs-on: ubuntu-24.04
-    # The scenarios use the packages of Debian 12, and mount a file system.
+    # The trials use the packages of Debian 12, and have namespaces of their own.
     container: {image: "rust:1-bookworm", options: --privileged --init}
-    timeout-minutes: 120
+    timeout-minutes: 240
     steps:
       - uses: actions/checkout@v4
         # The game day builds the last release.

@@ -3,6 +3,6 @@ receivers:
   - name: baton
     # One coordinator in each region, because one region may be gone.
     webhook_configs:
-      - url: http://10.78.0.1:7001/signals/alertmanager
-      - url: http://10.78.0.2:7002/signals/alertmanager
-      - url: http://10.78.0.3:7003/signals/alertmanager
+      - url: http://10.0.1.5:7001/signals/alertmanager
+      - url: http://10.0.2.5:7001/signals/alertmanager
+      - url: http://10.0.3.5:7001/signals/alertmanager

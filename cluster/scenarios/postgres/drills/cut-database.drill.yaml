@@ -4,15 +4,14 @@ kind: Drill
 metadata: {name: cut-database, owner: shop-sre}
 spec:
   plan: shop-cut-database
-  params: {lab: /srv/lab}
   schedule: {every: quarter, week: second, days: [tuesday]}
   between: ["10:00", "15:00"]
   timeZone: Europe/Berlin
   stopWhen: {signal: {alertname: ErrorBudgetBurns}}
   steady:
     region: north
-    command: [/srv/lab/steps/takes-orders, /srv/lab]
+    command: [orders, place]
     timeout: 10s
     # The shop is down until the failover, but there must never be two primaries.
-    during: {every: 2s, command: [/srv/lab/steps/one-primary, /srv/lab]}
+    during: {every: 2s, command: [orders, one-primary, 10.0.1.5, 10.0.2.5]}
   expect: {run: shop-failover, within: 30s}

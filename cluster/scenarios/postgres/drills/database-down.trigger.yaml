@@ -7,8 +7,4 @@ spec:
   then:
     plan: shop-failover
     start: run
-    params:
-      lab: /srv/lab
-      from: east
-      to: west
-      lost-at: ${signal.since}
+    params: {from: east, to: west}

@@ -4,13 +4,12 @@ kind: Drill
 metadata: {name: full-standby, owner: shop-sre}
 spec:
   plan: shop-full-standby
-  params: {lab: /srv/lab}
   schedule: {every: month, week: first, days: [thursday]}
   between: ["10:00", "15:00"]
   timeZone: Europe/Berlin
   stopWhen: {signal: {alertname: ErrorBudgetBurns}}
   steady:
     region: north
-    command: [/srv/lab/steps/takes-orders, /srv/lab]
+    command: [orders, place]
     timeout: 10s
     during: {every: 2s}

@@ -7,6 +7,7 @@ mod support;
 
 mod again;
 mod agents;
+mod all_trials;
 mod apply;
 mod automation;
 mod balancers;

@@ -1,0 +1,24 @@
+//! The quick trials with real servers. `scripts/soak trials` plays the others.
+
+use std::path::Path;
+use std::process::Command;
+
+use crate::skip::skip;
+
+const CANNOT_RUN: i32 = 77;
+
+#[test]
+fn the_quick_trials_pass() {
+    if !Path::new("/usr/bin/python3").exists() {
+        return skip("python3 is not installed");
+    }
+    let output = Command::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scripts/trials"))
+        .args(["--suite", "test", "--jobs", "2", "--binary", env!("CARGO_BIN_EXE_baton")])
+        .output()
+        .expect("the script runs");
+    let (verdict, log) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    if output.status.code() == Some(CANNOT_RUN) {
+        return skip(log.trim());
+    }
+    assert!(output.status.success(), "{log}{verdict}");
+}

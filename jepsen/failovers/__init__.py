@@ -1,0 +1,1 @@
+"""What the clients of a PostgreSQL pair see under faults, with Baton and with Patroni."""

@@ -1,0 +1,95 @@
+"""What the clients of PostgreSQL see under faults. Each world has private namespaces. Needs root."""
+
+import argparse
+import sys
+from collections.abc import Callable, Mapping
+from functools import partial
+
+from failovers import compare, soak, stories, story
+from failovers.pair import SYSTEMS, needs
+from failovers.table import render_table
+from lab.launch import K, T, add_flags, find_missing, play_all, positive
+from lab.world import World
+
+
+def read_story(text: str) -> story.Story:
+    try:
+        return story.find(text)
+    except ValueError as error:
+        raise argparse.ArgumentTypeError(error) from None
+
+
+def parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="scripts/failovers", description=__doc__)
+    commands = parser.add_subparsers(required=True, metavar="COMMAND")
+    comparison = commands.add_parser("compare", help="seconds without a write, under Baton and Patroni")
+    comparison.add_argument("--systems", nargs="+", choices=SYSTEMS, default=list(SYSTEMS))
+    comparison.add_argument("--faults", nargs="+", choices=compare.FAULTS, default=compare.FAULTS)
+    comparison.add_argument("--rounds", type=positive, default=5)
+    telling = commands.add_parser("stories", help="sequences of faults and repairs: does the pair recover without a person?")
+    telling.add_argument("stories", nargs="*", type=read_story, metavar="STORY", help="a name, random-SEED, or steps such as 'off east; 8; on east' (default: the whole table)")
+    telling.add_argument("--systems", nargs="+", choices=SYSTEMS, default=["baton", "patroni-fast"])
+    telling.add_argument("--random", type=positive, default=0, metavar="COUNT", help="play this many random stories, from --seed on")
+    telling.add_argument("--patience", type=positive, default=90, metavar="SECONDS", help="how long the pair may need after the last step (default: 90)")
+    telling.add_argument("--list", action="store_true", help="print the steps of the stories, and play nothing")
+    faults = commands.add_parser("faults", help="random faults: one writer, and no loss beyond the announced one")
+    faults.add_argument("--count", type=positive, default=100, help="how many faults; each takes the next seed")
+    faults.add_argument("--faults", nargs="+", choices=soak.FAULTS, default=soak.FAULTS)
+    faults.add_argument("--targets", nargs="+", choices=soak.TARGETS, default=soak.TARGETS)
+    harmless = commands.add_parser("harmless", help="single failures of Baton's processes: no client sees an error")
+    harmless.add_argument("--minutes", type=positive, default=30)
+    for command in (faults, harmless):
+        command.add_argument("--synchronous", action="store_true", help="commits wait for the standby")
+        command.set_defaults(systems=["baton"])
+    for command in (telling, faults, harmless):
+        command.add_argument("--seed", type=int, default=1)
+    for command, handle in ((comparison, handle_compare), (telling, handle_stories), (faults, handle_faults), (harmless, handle_harmless)):
+        add_flags(command, "target/dist/baton")
+        command.set_defaults(handle=handle)
+    return parser.parse_args()
+
+
+def play(jobs: Mapping[K, Callable[[World], T]], flags: argparse.Namespace, render: Callable[[dict[K, T]], str]) -> dict[K, T]:
+    """Prints the results, and exits unless all worlds have one."""
+    if missing := find_missing(need for system in flags.systems for need in needs(system, flags.binary)):
+        sys.exit(f"missing: {', '.join(missing)}; run .ci/install, and name Baton's program with --binary")
+    results = play_all(jobs, flags)
+    print(render(results))
+    if failed := len(jobs) - len(results):
+        sys.exit(f"{failed} of {len(jobs)} worlds have failed")
+    return results
+
+
+def handle_compare(flags: argparse.Namespace) -> None:
+    keys = [(fault, system, number) for number in range(flags.rounds) for fault in flags.faults for system in flags.systems]
+    play({key: partial(compare.measure, *key[:2], (key[2] + 0.5) / flags.rounds) for key in keys}, flags, compare.render)
+
+
+def handle_stories(flags: argparse.Namespace) -> None:
+    chosen = [*flags.stories, *map(story.invent, range(flags.seed, flags.seed + flags.random))]
+    named = {one.name: one for one in chosen} or story.read_table()
+    if flags.list:
+        return print(render_table([[name, one.text()] for name, one in named.items()]))
+    jobs = {(name, system): partial(stories.play, one, system, flags.patience) for name, one in named.items() for system in flags.systems}
+    outcomes = play(jobs, flags, stories.render)
+    if wrong := [name for (name, system), one in outcomes.items() if system == "baton" and stories.is_regression(named[name], one)]:
+        sys.exit(f"Baton has failed in: {', '.join(wrong)}")
+
+
+def render_lines(lines: dict[int, str]) -> str:
+    return "\n".join(lines.values())
+
+
+def handle_faults(flags: argparse.Namespace) -> None:
+    seeds = range(flags.seed, flags.seed + flags.count)
+    jobs = {number: partial(soak.check_faults, seeds[number :: flags.jobs], flags.faults, flags.targets, flags.synchronous) for number in range(flags.jobs)}
+    play(jobs, flags, render_lines)
+
+
+def handle_harmless(flags: argparse.Namespace) -> None:
+    play({number: partial(soak.check_harmless, flags.seed + number, flags.minutes, flags.synchronous) for number in range(flags.jobs)}, flags, render_lines)
+
+
+if __name__ == "__main__":
+    arguments = parse_arguments()
+    arguments.handle(arguments)

@@ -1,0 +1,71 @@
+"""Measures for how long a client in a third region cannot write after one fault."""
+
+import math
+import statistics
+import time
+from typing import NamedTuple
+
+from failovers.pair import SYSTEMS
+from failovers.table import render_table
+from lab.system import holds_within
+from lab.world import REGIONS, World
+
+FAULTS = ["switchover", "database", "region", "cut", "reboot", "quorum"]
+RECOVERY_TIMEOUT = 90
+# Longer than the lock of Patroni.
+SECONDS_WITHOUT_QUORUM = 50
+
+
+class Result(NamedTuple):
+    seconds: float
+    late_writes: int
+    lost_writes: int
+
+
+def measure(fault: str, system: str, phase: float, world: World) -> Result:
+    """`phase`, from 0 to 1, spreads the rounds over the ten seconds of Patroni's loop."""
+    pair = SYSTEMS[system](world)
+    time.sleep(1 + 10 * phase)
+    began = time.monotonic()
+    match fault:
+        case "switchover":
+            pair.switch_over()
+        case "database":
+            pair.kill("database", "east")
+            data = pair.databases["east"].data
+            (data / "pg_wal").rename(data.parent / "lost")
+        case "region" | "reboot":
+            world.power_off("east")
+        case "cut":
+            world.cut("east")
+        case "quorum":
+            for region in REGIONS:
+                pair.kill(pair.roles(region)[0], region)
+            time.sleep(SECONDS_WITHOUT_QUORUM)
+            for region in REGIONS:
+                pair.start(pair.roles(region)[0], region)
+    sides = ["east", "west"] if fault == "quorum" else ["west"]
+    if not holds_within(RECOVERY_TIMEOUT, lambda: pair.client.side() in sides):
+        return Result(math.inf, len(pair.late_writes("east", 0)), 0)
+    seconds = max(pair.client.gaps(began))
+    if fault == "reboot":
+        booted = time.monotonic()
+        pair.boot("east")
+        seconds = time.monotonic() - booted if holds_within(RECOVERY_TIMEOUT, pair.is_joined) else math.inf
+    lost = pair.lost_writes()
+    return Result(seconds, len(pair.late_writes("east", 0)), len(lost))
+
+
+def render(by_round: dict[tuple[str, str, int], Result]) -> str:
+    results: dict[tuple[str, str], list[Result]] = {}
+    for (fault, system, _), result in by_round.items():
+        results.setdefault((fault, system), []).append(result)
+    medians = {key: statistics.median(one.seconds for one in rounds) for key, rounds in results.items()}
+    rows = [["FAULT", "SYSTEM", "ROUNDS", "MEDIAN S", "RANGE S", "BATON / THIS", "LATE WRITES", "LOST WRITES"]]
+    for (fault, system), rounds in results.items():
+        seconds, late, lost = zip(*rounds)
+        median = medians[fault, system]
+        ratio = medians.get((fault, "baton"), math.nan) / median
+        times = [f"{median:.1f}", f"{min(seconds):.1f}–{max(seconds):.1f}", "–" if math.isnan(ratio) else f"{ratio:.2f}"]
+        rows.append([fault, system, str(len(rounds)), *times, str(sum(late)), str(sum(lost))])
+    return render_table(rows)

@@ -1,0 +1,219 @@
+"""A primary in east and its standby in west, under Baton or under Patroni. East also leads the coordinators."""
+
+import json
+import re
+import signal
+from abc import ABC, abstractmethod
+from collections.abc import Callable
+from enum import Enum, auto
+from functools import partial
+
+from lab import postgres
+from lab.client import TABLE, Client, Write, any_of, find_late, find_lost
+from lab.cluster import ENDED, Cluster
+from lab.postgres import Postgres, kit_values
+from lab.servers import request, start_etcd, start_patroni
+from lab.system import attempt, holds_within, send, wait_for
+from lab.world import REGIONS, ROOT, World, inside, mount_disk
+
+OTHER = {"east": "west", "west": "east"}
+DISK_SIZE = "2g"
+SETTINGS = {"shared_buffers": "16MB", "wal_keep_size": "128MB", "max_wal_size": "128MB"}
+
+
+class Moment(Enum):
+    """A point in the recovery from a fault of east."""
+
+    FAILING_OVER = auto()
+    STOPPING = auto()
+    FENCED = auto()
+    REBUILDING = auto()
+
+
+class Pair(ABC):
+    is_synchronous = False
+    # The log and the pattern that show each moment.
+    signs: dict[Moment, list[tuple[str, str]]]
+
+    def __init__(self, world: World) -> None:
+        self.world = world
+        self.databases = {side: Postgres(side, folder=mount_disk(ROOT / f"disk-{side}", DISK_SIZE)) for side in OTHER}
+        self.marks: dict[str, int] = {}
+
+    @abstractmethod
+    def roles(self, region: str) -> list[str]:
+        """What a host starts when it boots, in that order. The coordinator is first, and the last one runs the database."""
+
+    @abstractmethod
+    def switch_over(self) -> None: ...
+
+    def has_paged(self) -> bool:
+        return False
+
+    def is_busy(self) -> bool:
+        """Whether a repair is known to be under way."""
+        return False
+
+    def start(self, role: str, region: str) -> None:
+        self.world.spawn(role, region)
+
+    def kill(self, role: str, region: str) -> None:
+        if role == "database":
+            self.databases[region].kill()
+        else:
+            self.world.kill(role, region)
+
+    def boot(self, region: str) -> None:
+        self.world.power_on(region)
+        for role in self.roles(region):
+            self.start(role, region)
+
+    def shut_down(self, region: str) -> None:
+        for role in reversed(self.roles(region)):
+            if role == "database":
+                self.databases[region].control("stop", check=False)
+            else:
+                process = self.world.processes[role, region]
+                send([process.pid], signal.SIGTERM)
+                holds_within(10, lambda: process.poll() is not None, 0.05)
+        self.world.power_off(region)
+
+    def start_clients(self) -> None:
+        self.databases["east"].sql(TABLE)
+        self.client = Client(self.world, any_of(*self.databases.values()))
+        self.witnesses = {side: Client(self.world, any_of(server), side) for side, server in self.databases.items()}
+
+    def has_standby(self, primary: str) -> bool:
+        sql = "SELECT sync_state FROM pg_stat_replication WHERE state = 'streaming' AND reply_time > now() - interval '11s'"
+        return holds_within(0, lambda: ("sync" if self.is_synchronous else "async") in self.databases[primary].sql(sql).split())
+
+    def is_joined(self) -> bool:
+        side = self.client.side()
+        return bool(side and self.witnesses[side].side() and self.has_standby(side))
+
+    def forget_moments(self) -> None:
+        self.marks = {log.stem: log.stat().st_size for log in ROOT.glob("*.log")}
+
+    def has_reached(self, moment: Moment) -> bool:
+        return any(re.search(pattern.encode(), (ROOT / f"{log}.log").read_bytes()[self.marks[log] :]) for log, pattern in self.signs[moment])
+
+    def writes(self, since: float) -> list[Write]:
+        clients = [self.client, *self.witnesses.values()]
+        return [one for client in clients for one in client.writes if one.acknowledged >= since]
+
+    def late_writes(self, old: str, since: float) -> list[Write]:
+        return find_late(self.writes(since), old)
+
+    def lost_writes(self) -> list[Write]:
+        return find_lost(self.writes(0), self.databases[self.client.writes[-1].side])
+
+
+class Baton(Pair):
+    """The kit `postgres`. Nobody answers its questions."""
+
+    signs = {
+        Moment.FAILING_OVER: [("agent-west", "starts.*shop-move.*check-setup")],
+        Moment.FENCED: [("agent-east", r"succeeded.*shop-move-\d+\Wfence")],
+        Moment.REBUILDING: [("agent-east", r"starts.*shop-rebuild-\d+\Wrebuild")],
+    }
+
+    def __init__(self, world: World, is_synchronous: bool = False) -> None:
+        super().__init__(world)
+        self.is_synchronous = is_synchronous
+        east, west = self.databases.values()
+        settings = SETTINGS | {"unix_socket_directories": "@postgres", "synchronous_standby_names": "*" if is_synchronous else ""}
+        east.create("".join(f"{key} = '{value}'\n" for key, value in settings.items()), "--data-checksums")
+        west.copy(east.login())
+        self.cluster = Cluster(world, "regional")
+        for side in OTHER:
+            self.cluster.start_keeper(side, "--protect shop=5432")
+        self.start_clients()
+        self.cluster.register_kit("postgres", kit_values(east, west) | {"automatic": "true"}, without="drill")
+        self.cluster.apply("Notification", "oncall", on=["needs_person"], command=f'echo "$BATON_PARAM_REASON" >> {ROOT}/pages.log')
+        self.cluster.lead_from("east")
+        wait_for("a pair that is ready", self.is_ready)
+
+    def roles(self, region: str) -> list[str]:
+        return ["coordinator", "keeper", "agent", "database"] if region in OTHER else ["coordinator", "agent"]
+
+    def start(self, role: str, region: str) -> None:
+        if role != "database":
+            super().start(role, region)
+        # This is the unit of the manual. A fence may forbid the start.
+        elif not attempt(*inside(region), "baton", "keeper", "check", "shop", "--data-dir", ROOT / f"keeper-{region}").returncode:
+            self.databases[region].control("start", "--no-wait", check=False)
+        if role == "keeper":
+            self.cluster.await_keeper(region)
+
+    def has_reached(self, moment: Moment) -> bool:
+        return (self.databases["east"].data / "standby.signal").exists() if moment is Moment.STOPPING else super().has_reached(moment)
+
+    def is_ready(self) -> bool:
+        return (
+            self.is_joined()
+            and self.cluster.is_complete()
+            and set(self.cluster.runs().values()) <= ENDED
+            and bool(self.cluster.baton("ready", "--strict", "shop-move"))
+        )
+
+    def is_busy(self) -> bool:
+        running = [name for name, status in self.cluster.runs().items() if status == "running"]
+        return any(step["status"] == "running" for name in running for step in self.cluster.steps(name).values())
+
+    def has_paged(self) -> bool:
+        return (ROOT / "pages.log").exists()
+
+    def announced_loss(self, runs: set[str]) -> float:
+        promotions = [one for run in runs for one in self.cluster.show(run).get("promotions", [])]
+        return max((one.get(key) or 0 for one in promotions for key in ("loss_ms", "loss_if_writing_ms")), default=0) / 1000
+
+    def switch_over(self) -> None:
+        self.cluster.start("shop-move", "--mode", "graceful")
+
+
+class Patroni(Pair):
+    RECOVERS = [("patroni-west", "promoted self"), ("patroni-east", "starting primary after failure|crash recovery")]
+    signs = {
+        Moment.FAILING_OVER: RECOVERS,
+        Moment.FENCED: RECOVERS,
+        Moment.STOPPING: [("patroni-east", "[Dd]emoting self")],
+        Moment.REBUILDING: [("patroni-east", "crash recovery|pg_rewind|starting as a secondary")],
+    }
+
+    def __init__(self, world: World, **timing: int) -> None:
+        super().__init__(world)
+        for region in REGIONS:
+            start_etcd(world, region, REGIONS)
+        east, west = self.databases.values()
+        configs = (timing | {"postgresql": {"use_pg_rewind": True}}, {"parameters": SETTINGS | {"unix_socket_directories": ""}})
+        start_patroni(world, east, REGIONS, *configs)
+        wait_for("the primary", lambda: east.sql("SELECT 1"))
+        start_patroni(world, west, REGIONS, *configs)
+        wait_for("the standby", lambda: self.has_standby("east") and '"lag": 0' in request("east", 8008, "cluster"))
+        members = {region: json.loads(request(region, 2379, "v3/maintenance/status", {})) for region in REGIONS}
+        leader = next(region for region, one in members.items() if one["leader"] == one["header"]["member_id"])
+        request(leader, 2379, "v3/maintenance/transfer-leadership", {"targetID": members["east"]["header"]["member_id"]})
+        self.start_clients()
+        wait_for("the clients", self.is_joined)
+
+    def roles(self, region: str) -> list[str]:
+        return ["etcd", "patroni"] if region in OTHER else ["etcd"]
+
+    def start(self, role: str, region: str) -> None:
+        # Only Patroni starts its database.
+        if role != "database":
+            super().start(role, region)
+
+    def switch_over(self) -> None:
+        request("east", 8008, "switchover", {"leader": "pg-east", "candidate": "pg-west"})
+
+
+SYSTEMS: dict[str, Callable[[World], Pair]] = {
+    "baton": Baton,
+    "patroni": Patroni,
+    "patroni-fast": partial(Patroni, ttl=20, loop_wait=1, retry_timeout=3),
+}
+
+
+def needs(system: str, binary: str) -> list[str]:
+    return postgres.NEEDS + ([binary] if system == "baton" else ["patroni", "etcd"])

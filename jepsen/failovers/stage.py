@@ -1,0 +1,129 @@
+"""Carries out the steps of a story."""
+
+import shutil
+import signal as signals
+import threading
+import time
+from collections.abc import Callable
+
+from failovers.pair import DISK_SIZE, OTHER, Moment, Pair
+from lab.system import attempt, holds_within, run, send
+from lab.world import ADDRESS, inside, mount_disk
+
+
+class Stage:
+    """Each verb of `story.GRAMMAR` is a method."""
+
+    def __init__(self, pair: Pair) -> None:
+        self.pair, self.world = pair, pair.world
+        # Conditions that have not come, so that the story was not played as written.
+        self.missed: list[str] = []
+        self.idle_since: float | None = None
+        self.idle_s = 0.0
+
+    def writers(self) -> list[str]:
+        return [side for side, witness in self.pair.witnesses.items() if witness.side(within_s=2)]
+
+    def is_redundant(self) -> bool:
+        """The client writes to the only primary, and the other server streams unless its host is off."""
+        side = self.pair.client.side(within_s=2)
+        return side is not None and self.writers() == [side] and (OTHER[side] in self.world.off or self.pair.has_standby(side))
+
+    def wait(self, seconds: str) -> None:
+        time.sleep(float(seconds))
+
+    def until(self, what: str, seconds: str = "150") -> None:
+        seen_by_clients: dict[str, Callable[[], bool]] = {
+            "stopped": lambda: not self.pair.witnesses["east"].side(within_s=0.25),
+            "moved": lambda: self.writers() == ["west"] and self.pair.client.side() == "west",
+            "redundant": self.is_redundant,
+        }
+        condition = seen_by_clients.get(what) or (lambda: self.pair.has_reached(Moment[what.upper()]))
+        if not holds_within(float(seconds), condition, interval_s=1 if what == "redundant" else 0.02):
+            self.missed.append(what)
+
+    def off(self, *regions: str) -> None:
+        self.world.power_off(*regions)
+
+    def on(self, *regions: str) -> None:
+        for region in regions:
+            self.pair.boot(region)
+
+    def on_slowly(self, side: str) -> None:
+        self.world.power_on(side)
+        *others, last = self.pair.roles(side)
+        for role in others:
+            self.pair.start(role, side)
+        time.sleep(8)
+        self.pair.start(last, side)
+
+    def shutdown(self, *regions: str) -> None:
+        for region in regions:
+            self.pair.shut_down(region)
+
+    def fail_over(self, side: str) -> None:
+        self.off(side)
+        if not holds_within(60, lambda: self.pair.client.side() == OTHER[side]):
+            self.missed.append("failover")
+        self.on(side)
+
+    def cut(self, *regions: str) -> None:
+        for region in regions:
+            self.world.cut(region)
+
+    def heal(self, *regions: str) -> None:
+        for region in regions:
+            self.world.heal(region)
+
+    def kill_leader(self, *regions: str) -> None:
+        for region in regions:
+            self.pair.kill(self.pair.roles(region)[0], region)
+
+    def start_leader(self, *regions: str) -> None:
+        for region in regions:
+            self.pair.start(self.pair.roles(region)[0], region)
+
+    def crash(self, side: str) -> None:
+        self.pair.kill("database", side)
+
+    def supervisor(self, side: str) -> None:
+        self.pair.start("database", side)
+
+    def signal(self, side: str, name: str) -> None:
+        send(self.pair.databases[side].pids(), signals.Signals[f"SIG{name}"])
+
+    def pg_ctl(self, side: str, verb: str) -> None:
+        self.pair.databases[side].control(verb, check=False)
+
+    def firewall(self, side: str) -> None:
+        rule = f"ip saddr {ADDRESS['outside']} tcp dport 5432 drop"
+        run(*inside(side), "nft", f"table ip story {{ chain input {{ type filter hook input priority 0; {rule}; }}; }}")
+
+    def unblock(self, side: str) -> None:
+        attempt(*inside(side), "nft", "delete table ip story")
+
+    def fill(self, side: str) -> None:
+        server = self.pair.databases[side]
+        mount_disk(server.data.parent, str(shutil.disk_usage(server.data).used + 2**20))
+        attempt("dd", "if=/dev/zero", f"of={server.data.parent}/filler", "bs=4k", "count=1000")
+        # The server notices only when it needs a new file for its log.
+        for _ in range(8):
+            holds_within(0, lambda: server.sql("SELECT txid_current(); SELECT pg_switch_wal()"))
+
+    def enlarge(self, side: str) -> None:
+        mount_disk(self.pair.databases[side].data.parent, DISK_SIZE)
+
+    def idle(self) -> None:
+        if self.idle_since is None:
+            for client in (self.pair.client, *self.pair.witnesses.values()):
+                client.turn.acquire()
+            self.idle_since = time.monotonic()
+
+    def busy(self) -> None:
+        if self.idle_since is not None:
+            self.idle_s, self.idle_since = self.idle_s + time.monotonic() - self.idle_since, None
+            for client in (self.pair.client, *self.pair.witnesses.values()):
+                client.turn.release()
+
+    def move(self) -> None:
+        threading.Thread(target=holds_within, args=(0, self.pair.switch_over), daemon=True).start()

@@ -1,0 +1,1 @@
+"""A shop on three hosts with systemd, through an upgrade, moves, outages and a restore."""

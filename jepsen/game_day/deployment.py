@@ -1,0 +1,76 @@
+"""Installs the shop with the last release, and later deploys its recovery with the new one."""
+
+import re
+import shutil
+from pathlib import Path
+
+from game_day.desk import Desk
+from lab.manual import KIT_VALUES, MANUAL, PASSWORD, UNIT, require_keeper, start_postgres
+from lab.system import wait_for
+from lab.world import ADDRESS
+
+BALANCER = f"{ADDRESS['north']}:9999"
+
+
+def install(desk: Desk, package: Path) -> None:
+    desk.north.do("systemctl disable --now postgresql redis-server")
+    for host in desk.hosts:
+        host.install(package)
+        shutil.copytree(Path(__file__).parent / "shop", host.root / "opt/shop")
+        settings = {**ADDRESS, "REGION": host.name, "PGPASSWORD": PASSWORD}
+        host.write("/opt/shop/env", "".join(f"{name}={value}\n" for name, value in settings.items()))
+        host.do("cp /opt/shop/shop@.service /etc/systemd/system")
+    start_postgres(*desk.sides)
+    start_redis(desk)
+    for host in desk.sides:
+        host.do("systemctl disable --now haproxy; systemctl enable --now shop@web shop@witness")
+    desk.north.do("cp /etc/haproxy/haproxy.cfg debian.cfg")
+    configure_balancer(desk, "backend web\n  default-server check inter 500ms weight 100\n")
+
+    desk.start_cluster(*desk.hosts)
+    for host in desk.hosts:
+        desk.start_agent(host, "--observe 127.0.0.1:7080")
+    for file in desk.ask(f"plan new --from postgres released/db {KIT_VALUES}")["files"]:
+        desk.baton(file["register"].removeprefix("baton "))
+    desk.baton("plan register /opt/shop/ledger.yaml")
+    desk.baton("notification register /opt/shop/oncall.yaml")
+    desk.north.do("systemctl enable --now shop@pager shop@client")
+    desk.await_orders("east")
+
+
+def start_redis(desk: Desk) -> None:
+    for host in desk.sides:
+        settings = [f"bind {host.address}", "protected-mode no", f"unixsocket /run/redis/{host.name}.sock", "unixsocketperm 770"]
+        settings += ["appendonly yes", "repl-diskless-sync-delay 0"]
+        if host is desk.west:
+            settings.append(f"replicaof {desk.east.address} 6379")
+        host.write("/etc/redis/redis.conf", "\n".join([host.read("/etc/redis/redis.conf"), *settings, ""]))
+        host.write("/etc/systemd/system/baton-agent.service.d/redis.conf", "[Service]\nSupplementaryGroups=redis\n")
+        host.do("systemctl daemon-reload; systemctl restart redis-server")
+
+
+def configure_balancer(desk: Desk, backend: str) -> None:
+    front = f"global\n  stats socket {BALANCER} level admin\nfrontend shop\n  bind 127.0.0.1:80\n  no log\n  default_backend web\n"
+    servers = "".join(f"  server {host.name}_1 {host.address}:8000\n" for host in desk.sides)
+    desk.north.write("/etc/haproxy/haproxy.cfg", desk.north.read("/root/debian.cfg") + front + backend + servers)
+    desk.north.do("echo 'show servers state' | socat - /run/haproxy/admin.sock > /run/haproxy/state; systemctl reload haproxy")
+
+
+def deploy(desk: Desk) -> None:
+    desk.baton(f"plan new --from postgres recovery/db {KIT_VALUES} --param automatic=true")
+    desk.baton(f"plan new --from active-active recovery/web --param balancers={BALANCER} --param watch=2")
+    # A scheduled drill would be an event of its own.
+    desk.north.do(rf"""cd recovery; mkdir cache; cp {MANUAL}/scenarios/redis/*.yaml cache; cp /opt/shop/*.yaml .; rm */*drill.yaml
+        sed -i 's/needs: \[]/needs: [db, cache]/' web/service.yaml""")
+    for host in desk.sides:
+        desk.let_agent_operate_postgres(host, "recovery/db")
+        desk.start_keeper(host, "--protect db=5432 --protect cache=6379")
+    desk.baton("apply --set shop --adopt released")
+    desk.baton("apply --set shop --adopt --prune recovery")
+    desk.kill_leader()
+    wait_for("the leases", lambda: desk.has_leases("east"))
+    for host in desk.sides:
+        require_keeper(host, UNIT, "db")
+        require_keeper(host, "redis-server", "cache")
+    configure_balancer(desk, re.sub(r"  server .*\n", "", desk.north.read("/root/recovery/web/haproxy.cfg")))
+    desk.await_ready("east")

@@ -1,0 +1,1 @@
+"""Trials with real servers. `jepsen/trials.md` explains them."""

@@ -1,0 +1,98 @@
+"""Follows the manual on three Debian hosts with systemd, the package and certificates: a power cut, a failover, a boot, a
+rebuild, a move back, and a new disk. Then keepers are added, and the power is cut again. `systemctl` must control both servers throughout.
+"""
+
+from lab.host import NEEDS, Host, room_for_hosts
+from lab.manual import DATA, KIT_VALUES, PASSWORD, UNIT, Administrator, require_keeper, start_postgres
+from lab.system import PROJECT, run, wait_for
+from lab.world import ADDRESS, PROGRAMS, REGIONS, ROOT, World
+from trials.trial import Group
+
+
+def set_up(world: World) -> list[Host]:
+    run("env", "DPKG_DEB_COMPRESSOR_TYPE=none", PROJECT / "scripts/package", "--binary", (PROGRAMS / "baton").resolve(), "--out", ROOT / "package")
+    hosts = [Host(world, region) for region in REGIONS]
+    for host in hosts:
+        host.install(next(ROOT.glob("package/*.deb")))
+    return hosts
+
+
+group = Group("hosts", NEEDS, set_up, room=room_for_hosts)
+
+
+@group.trial()
+def manual(hosts: list[Host]) -> None:
+    east, west, north = hosts
+    admin = Administrator(north)
+    baton = admin.baton
+
+    def order(item: str) -> None:
+        both = f"host={ADDRESS['east']},{ADDRESS['west']} user=postgres password={PASSWORD} target_session_attrs=read-write"
+        orders.append(item)
+        stored = north.do(f"psql -XAtq '{both}' -c \"INSERT INTO orders VALUES ('{item}')\" -c 'TABLE orders'")
+        assert stored.splitlines() == orders, stored
+        print(f"the client writes {item}")
+
+    def start(words: str) -> None:
+        baton(f"run start {words} --wait")
+        for host in (east, west):
+            assert host.do(f"systemctl show -p MainPID --value {UNIT}") == host.do(f"head -n 1 {DATA}/postmaster.pid"), host.name
+
+    orders: list[str] = []
+    north.do("systemctl stop postgresql")
+    admin.start_cluster(east, west, north)
+    for host in (east, west):
+        admin.start_agent(host)
+    start_postgres(east, west)
+    order("at first")
+
+    baton(f"plan new --from postgres shop {KIT_VALUES}")
+    baton("apply shop")
+    for host, lost in ((west, "east"), (east, "none")):
+        wait_for(f"ready misses the override in {host.name}", lambda: "baton-agent.conf" in baton(f"ready shop-move --if-lost {lost}"))
+        admin.let_agent_operate_postgres(host, "shop")
+    wait_for("ready", lambda: baton("ready --strict"))
+    wait_for("both hosts are ready", lambda: "baton-agent.conf" not in baton("ready --strict shop-move --if-lost none"))
+
+    east.world.power_off("east")
+    wait_for("the offer", lambda: baton("run resume shop-move-1"))
+    wait_for("the question", lambda: "--accept-loss" in baton("run show shop-move-1"))
+    baton("run done shop-move-1 confirm-fenced --evidence 'it is off' --accept-loss")
+    baton("run wait shop-move-1")
+    order("after the failover")
+    east.boot()
+    wait_for("the old primary is stopped", lambda: baton("run wait shop-stop-1"))
+    order("after the boot")
+    start("shop-rebuild")
+    assert west.do("runuser -u postgres -- psql -Atc 'SELECT usename FROM pg_stat_replication'") == "copier"
+    start("shop-move --mode graceful")
+    order("after the move back")
+    west.do(f"systemctl stop {UNIT}; rm -r {DATA}")
+    start("shop-rebuild")
+    start("shop-move --mode graceful")
+    order("on a new disk")
+
+    for host in (east, west):
+        admin.start_keeper(host, "--protect shop=5432")
+        baton(f"trigger delete shop-{host.name}-lost")
+    baton(f"plan new --from postgres automatic/shop {KIT_VALUES} --param automatic=true")
+    baton("apply automatic")
+    wait_for("ready misses the start guard", lambda: "ExecStartPre" in baton("ready shop-move"))
+    wait_for("a timed lease", lambda: "at a time" in baton("service show shop"))
+    for host in (east, west):
+        require_keeper(host, UNIT, "shop")
+    wait_for("ready", lambda: baton("ready --strict"))
+    if admin.ask("cluster status")["leader"] != 2:
+        baton("cluster transfer-leader --to 2")
+    west.world.power_off("west")
+    wait_for("the failover without a person", lambda: baton("run wait shop-move-4"))
+    order("after the lease has run out")
+    # Unlike a real host, a container boots with another identity, so its agent could not take over a step of the old one.
+    wait_for("the old agent is silent", lambda: any(agent["status"] != "live" for agent in admin.ask("cluster status")["agents"]))
+    west.boot()
+    wait_for("the rebuild without a person", lambda: baton("run wait shop-rebuild-3"))
+    start("shop-move --mode graceful")
+    order("after the move back, with a lease")
+    for host in (west, east):
+        host.do("systemctl stop postgresql")
+        wait_for("systemctl stops the server", lambda: not host.do("pgrep -x postgres || true"))

@@ -1,0 +1,88 @@
+"""The deployment of the PostgreSQL example: the kit, a balancer in each region, a name server, backups, a power switch and clients."""
+
+import time
+
+from lab import postgres
+from lab.backups import Backups
+from lab.client import TABLE, Client, Write, any_of, find_late, span_s
+from lab.cluster import Cluster
+from lab.postgres import Postgres, kit_values
+from lab.servers import Haproxy, Knot
+from lab.system import EXAMPLES, Json, edit
+from lab.world import ROOT, World, frozen, install, mount_disk
+
+FILES = EXAMPLES / "postgres"
+NEEDS = [*postgres.NEEDS, "pgbackrest", "haproxy", "knotd", "kdig", "knsupdate"]
+NAME = "db.shop.test"
+# The first failover.
+RUN = "shop-failover-1"
+POWER_SWITCH = 'while pids=$(ip netns pids "$1") && [ -n "$pids" ]; do [ "$2" = off ]; kill -KILL $pids || true; done'
+# The agents' leases end before the trigger's silence does.
+SHORT_LEASES = "lease_ms = 5000\n"
+FAULTS = {"east": "--faults cut", "west": "--faults slow,disk-full"}
+
+
+class Shop:
+    def __init__(self, world: World, values: Json | None = None, settings: str = "") -> None:
+        self.world = world
+        install("power-switch", POWER_SWITCH)
+        self.east, self.west = Postgres("east"), Postgres("west", folder=mount_disk(ROOT / "disk-west", "400m"))
+        self.backups = {server.region: Backups(server) for server in (self.east, self.west)}
+        self.east.create(f"{self.backups['east'].settings}\n{settings}", "--wal-segsize=4").sql(TABLE)
+        self.west.copy(self.east.login("west"), self.backups["west"].settings)
+        self.backups["east"].begin()
+        self.names = Knot(world, "north", f"db 5 A {self.east.host}", ["shop.test"])
+        balancer = "listen shop\n bind :5000\n server database {}:5432 check inter 200ms\nglobal\n stats socket 127.0.0.1:9999 level admin"
+        self.balancers = {server.region: Haproxy(world, server.region, balancer.format(server.host)) for server in (self.east, self.west)}
+        self.cluster = Cluster(world, config=SHORT_LEASES, agent_flags=FAULTS)
+        # On a busy machine, the newest measurement can be old.
+        self.cluster.register_kit("postgres", kit_values(self.east, self.west) | {"rpo": "1m"} | (values or {}), without="trigger")
+        self.edit_failover({})
+        self.client = Client(world, f"host={NAME} port=5000")
+        self.witnesses = [Client(world, any_of(server), server.region) for server in (self.east, self.west)]
+        self.client.await_writes(10)
+        self.cluster.await_ready("shop-move")
+        self.moved_at = 0.0
+
+    def edit_failover(self, changes: dict[str, str]) -> None:
+        # The regions share one file system.
+        config = {"/etc/pgbackrest.conf": f'"{ROOT}/pgbackrest-${{params.to}}.conf"'}
+        self.cluster.register("Plan", edit((FILES / "failover.yaml").read_text(), config | changes))
+
+    def edit_move(self, changes: dict[str, str]) -> None:
+        self.cluster.register("Plan", edit((ROOT / "shop/move.yaml").read_text(), changes))
+
+    def lose_database(self, unsent: int = 5) -> None:
+        """The primary dies, and the standby lacks that many of the client's last writes."""
+        with frozen(self.east.process("walsender")):
+            self.client.await_writes(unsent)
+            self.east.kill()
+
+    def fail_over(self, *words: str) -> str:
+        return self.cluster.start("shop-failover", *words)
+
+    def require_sole_primary(self, server: Postgres, changes: int) -> list[Write]:
+        """Checks the clients' writes since the last call, and the zone. Returns the writes that are lost."""
+        self.client.await_writes(5)
+        assert self.client.writes[-1].side == server.region and self.names.look_up(NAME) == server.host
+        old = "east" if server is self.west else "west"
+        writes = [one for client in (self.client, *self.witnesses) for one in client.writes if one.acknowledged > self.moved_at]
+        assert not find_late(writes, old), find_late(writes, old)
+        assert self.names.count_changes("shop.test") == changes
+        self.moved_at = time.monotonic()
+        return self.client.lost(server)
+
+    def require_failover(self, changes: int = 1) -> list[Write]:
+        """The run has succeeded with one promotion and one backup, and has lost no more than it announced."""
+        # `run wait` would also end at a gate that asks until the next measurement.
+        self.cluster.await_step(RUN, "backup", "succeeded")
+        self.cluster.finish(RUN)
+        lost = self.require_sole_primary(self.west, changes)
+        assert [file.name for file in self.west.data.glob("pg_wal/*.history")] == ["00000002.history"]
+        assert [one.get("annotation") for one in self.backups["west"].list()] == [None, {"run-id": RUN}]
+        announced_ms = self.cluster.show(RUN)["promotions"][0]["loss_if_writing_ms"]
+        assert span_s(lost) * 1000 <= announced_ms, (lost, announced_ms)
+        shown = self.cluster.show(RUN)
+        recovery = shown["recovery"]
+        assert recovery["over"] and recovery["stop"] == "move-dns" and recovery["elapsed_ms"] < shown["elapsed_ms"], shown
+        return lost
