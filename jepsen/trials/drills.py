@@ -48,6 +48,8 @@ def play(drill: str, has_mistake: bool, shop: Shop) -> None:
     assert done.returncode in ((FAILED, NEEDS_PERSON) if has_mistake else (0,)), done.stdout + done.stderr
     failed = [name for name, step in shop.cluster.steps(f"drill:{drill}-1").items() if step["status"] == "failed"]
     assert FINDERS[drill] in failed if has_mistake else not failed, failed
+    if done.returncode == NEEDS_PERSON:
+        shop.cluster.baton("drill", "stop", drill)
     wait_for("the end of the faults", lambda: not any(run(*inside(region), "nft", "list", "tables") for region in REGIONS), seconds=15)
 
 
