@@ -17,6 +17,7 @@ TABLE = "SET synchronous_commit = local; CREATE TABLE writes (name text);"
 CONNECTION_OK, COMMAND_OK = 0, 1
 OPTIONS = "user=postgres target_session_attrs=read-write connect_timeout=2 tcp_user_timeout=2000 keepalives_idle=1 keepalives_interval=1"
 REGION_AT = {address: region for region, address in ADDRESS.items()}
+IGNORE_NOTICE = ctypes.CFUNCTYPE(None, ctypes.c_void_p, ctypes.c_char_p)(lambda *_: None)
 clients = itertools.count()
 
 
@@ -54,7 +55,7 @@ class Client:
 
     def __init__(self, world: World, hosts: str, region: str = "outside", interval_s: float = 0.1, settings: str = "") -> None:
         self.world, self.region = world, region
-        self.login = f"{hosts} {OPTIONS} options='-cclient_min_messages=error {settings}'"
+        self.login = f"{hosts} {OPTIONS} options='{settings}'"
         self.writes: list[Write] = []
         self.errors: list[str] = []
         # The client rests while somebody else has this.
@@ -72,6 +73,7 @@ class Client:
                 if not connection and self.region not in self.world.off:
                     with suppress(Failure, OSError), entered(self.region):
                         connection = ctypes.c_void_p(pq.PQconnectdb(self.login.encode()))
+                        pq.PQsetNoticeProcessor(connection, IGNORE_NOTICE, None)
                 row, sent, result = f"{name}/{number}", time.monotonic(), ctypes.c_void_p()
                 if pq.PQstatus(connection) == CONNECTION_OK:
                     result = ctypes.c_void_p(pq.PQexec(connection, f"INSERT INTO writes VALUES ('{row}')".encode()))

@@ -29,8 +29,8 @@ def room_for_hosts(image: Path = IMAGE) -> Iterator[None]:
     if not image.exists():
         image.parent.mkdir(parents=True, exist_ok=True)
         partial = tempfile.mkdtemp(dir=image.parent)
-        subprocess.run(["debootstrap", f"--include={PACKAGES}", "bookworm", partial], check=True, stdout=subprocess.DEVNULL)
         os.chmod(partial, 0o755)
+        subprocess.run(["debootstrap", f"--include={PACKAGES}", "bookworm", partial], check=True, stdout=subprocess.DEVNULL)
         os.rename(partial, image)
     try:
         yield
