@@ -34,7 +34,7 @@ class Stage:
 
     def until(self, what: str, seconds: str = "150") -> None:
         seen_by_clients: dict[str, Callable[[], bool]] = {
-            "stopped": lambda: not self.pair.witnesses["east"].side(within_s=0.25),
+            "stopped": lambda: self.pair.witnesses["east"].is_refused,
             "moved": lambda: self.writers() == ["west"] and self.pair.client.side() == "west",
             "redundant": self.is_redundant,
         }

@@ -58,6 +58,7 @@ class Client:
         self.login = f"{hosts} {OPTIONS} options='{settings}'"
         self.writes: list[Write] = []
         self.errors: list[str] = []
+        self.is_refused = False
         # The client rests while somebody else has this.
         self.turn = threading.Lock()
         threading.Thread(target=self.keep_writing, args=(next(clients), interval_s), daemon=True).start()
@@ -77,7 +78,8 @@ class Client:
                 row, sent, result = f"{name}/{number}", time.monotonic(), ctypes.c_void_p()
                 if pq.PQstatus(connection) == CONNECTION_OK:
                     result = ctypes.c_void_p(pq.PQexec(connection, f"INSERT INTO writes VALUES ('{row}')".encode()))
-                if pq.PQresultStatus(result) == COMMAND_OK:
+                self.is_refused = pq.PQresultStatus(result) != COMMAND_OK
+                if not self.is_refused:
                     self.writes.append(Write(row, REGION_AT[pq.PQhostaddr(connection).decode()], sent, time.monotonic()))
                 else:
                     self.errors.append(pq.PQerrorMessage(connection).decode())

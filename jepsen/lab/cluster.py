@@ -140,7 +140,7 @@ class Cluster:
         self.retry("ready", "--strict", *words)
 
     def await_problem(self, service: str, text: str, is_shown: bool = True) -> None:
-        wait_for(text, lambda: (text in json.dumps(self.json("service", "show", service))) == is_shown)
+        wait_for(text, lambda: (text in json.dumps(self.json("service", "show", service)["problems"])) == is_shown)
 
     def copy(self, dataset: str, region: str = "west") -> Json:
         return dict(next(one for one in self.json("data", "show", dataset)["copies"] if one["copy"] == region))

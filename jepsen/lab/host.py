@@ -54,7 +54,8 @@ class Host:
                 group.mkdir(exist_ok=True)
                 Path(tempfile.mkdtemp(dir=group), "cgroup.procs").write_text("0")
 
-        flags = ["--boot", "--quiet", "--keep-unit", "--capability=CAP_NET_ADMIN", "--register=no", "--console=read-only", f"--network-namespace-path=/run/netns/{self.name}"]
+        flags = ["--boot", "--quiet", "--keep-unit", "--capability=CAP_NET_ADMIN", "--register=no", "--console=read-only"]
+        flags += ["--resolv-conf=delete", f"--network-namespace-path=/run/netns/{self.name}"]
         environment = {**os.environ, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY": "1"}
         self.container = subprocess.Popen(["systemd-nspawn", "--directory", self.root, *flags], env=environment, stdout=subprocess.DEVNULL, preexec_fn=join_groups)
         self.init = wait_for("systemd", lambda: find_pids("--parent", self.container.pid, "--exact", "systemd"))[0]

@@ -91,7 +91,7 @@ class World:
         router = router_of(region)
         write_file(f"boot-{region}", f"{uuid.uuid4()}\n")
         run("ip", "-batch", "-", text=f"netns add {region}\nlink add {region} up type veth peer name eth0 netns {region}\naddress add {router}/24 dev {region}\n")
-        run("ip", "-n", region, "-batch", "-", text=f"address add {ADDRESS[region]}/24 dev eth0\nlink set lo up\nlink set eth0 up\nroute add default via {router}\n")
+        run("ip", "-n", region, "-batch", "-", text=f"address add {ADDRESS[region]}/24 dev eth0\nlink set lo up\nlink set eth0 up\nroute add 10.0.0.0/16 via {router}\n")
 
     def spawn(self, role: str, region: str, *words: object) -> subprocess.Popen[bytes]:
         """Starts a process, and logs its output. Without words, it repeats the last command of that role."""

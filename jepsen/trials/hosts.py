@@ -27,7 +27,7 @@ def manual(hosts: list[Host]) -> None:
     baton = admin.baton
 
     def order(item: str) -> None:
-        both = f"host={ADDRESS['east']},{ADDRESS['west']} user=postgres password={PASSWORD} target_session_attrs=read-write"
+        both = f"host={ADDRESS['east']},{ADDRESS['west']} user=postgres password={PASSWORD} connect_timeout=3 target_session_attrs=read-write"
         orders.append(item)
         stored = north.do(f"psql -XAtq '{both}' -c \"INSERT INTO orders VALUES ('{item}')\" -c 'TABLE orders'")
         assert stored.splitlines() == orders, stored
