@@ -201,12 +201,12 @@ def a_mistyped_port_does_not_count_as_a_dead_server(pair: Pair) -> None:
 
 
 def an_earlier_port_is_shown_until_it_is_forgotten(pair: Pair) -> None:
-    pair.cluster.await_problem("cache", f"east still protects {ADDRESS['east']}:6380")
+    wait_for("the earlier port", lambda: f"east still protects {ADDRESS['east']}:6380" in str(pair.lease()))
     pair.world.kill("keeper", "east")
     pair.world.commands["keeper", "east"] += ["--forget", f"cache={ADDRESS['east']}:6380"]
     pair.world.spawn("keeper", "east")
     wait_for("the rules", lambda: "6380" not in nft("east", "list table inet baton-lease-cache.east"))
-    pair.cluster.await_problem("cache", "still protects", False)
+    wait_for("its end", lambda: "still protects" not in str(pair.lease()))
     pair.await_master("west")
 
 
