@@ -1,5 +1,7 @@
 //! Tests of the command line and its help texts.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use clap::{CommandFactory, Parser};
 
 use super::{Arguments, help};
@@ -15,11 +17,42 @@ fn helps(command: &clap::Command, path: &str, into: &mut Vec<String>) {
     }
 }
 
+/// Replaces the options that an earlier command has described in the same words by a line with their flags. If a flag has
+/// several descriptions, the second is `--flag#2`.
+fn fold_repeated_options(helps: &str) -> String {
+    let mut descriptions: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    let mut folded = Vec::new();
+    let mut is_folding = false;
+    for paragraph in helps.split("\n\n") {
+        let first_line = paragraph.lines().next().unwrap_or_default();
+        let is_option = first_line.starts_with("  -") || first_line.starts_with("      --");
+        let flag = first_line.split_whitespace().find(|word| is_option && word.starts_with("--"));
+        let repeated = flag.and_then(|flag| {
+            let known = descriptions.entry(flag).or_default();
+            match known.iter().position(|other| *other == paragraph) {
+                Some(0) => Some(flag.to_owned()),
+                Some(index) => Some(format!("{flag}#{}", index + 1)),
+                None => {
+                    known.push(paragraph);
+                    None
+                }
+            }
+        });
+        match (&repeated, folded.last_mut()) {
+            (Some(flag), Some(line)) if is_folding => *line = format!("{line} {flag}"),
+            (Some(flag), _) => folded.push(format!("      as above: {flag}")),
+            (None, _) => folded.push(paragraph.to_owned()),
+        }
+        is_folding = repeated.is_some();
+    }
+    folded.join("\n\n")
+}
+
 #[test]
 fn the_help_of_every_command() {
     let mut all = Vec::new();
     helps(&help::command(), "", &mut all);
-    insta::assert_snapshot!(all.join("\n"));
+    insta::assert_snapshot!(fold_repeated_options(&all.join("\n")));
 }
 
 #[test]
@@ -118,11 +151,11 @@ fn mistakes_are_usage_errors() {
 }
 
 /// Every command that the engine's test scripts show to people, as a choice or in backquotes.
-fn shown_to_people() -> std::collections::BTreeSet<String> {
+fn shown_to_people() -> BTreeSet<String> {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../engine/tests/interactions");
     let scripts = std::fs::read_dir(folder).unwrap();
     let texts = scripts.map(|script| std::fs::read_to_string(script.unwrap().path()).unwrap());
-    let mut commands = std::collections::BTreeSet::new();
+    let mut commands = BTreeSet::new();
     for text in texts {
         for line in text.lines().filter(|line| line.starts_with("  ")) {
             let choice = line.strip_prefix("  - baton ").and_then(|rest| rest.split_once(": "));
