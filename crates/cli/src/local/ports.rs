@@ -20,9 +20,14 @@ mod tests {
     fn ports_differ_and_come_back_when_free() {
         let first = choose(&[], 3).unwrap();
         assert!(first[0] != first[1] && first[1] != first[2] && first[0] != first[2]);
-        let taken = TcpListener::bind("127.0.0.1:0").unwrap();
-        let taken = (taken.local_addr().unwrap().to_string(), taken);
-        let again = choose(std::slice::from_ref(&taken.0), 2).unwrap();
-        assert!(!again.contains(&taken.0), "{again:?} holds {}", taken.0);
+
+        let holder = TcpListener::bind("127.0.0.1:0").unwrap();
+        let port = holder.local_addr().unwrap().port();
+        // Another test could take a port that was released. None takes this one on another address of loopback.
+        let (taken, free) = (format!("127.0.0.1:{port}"), format!("127.0.0.2:{port}"));
+        let again = choose(&[taken.clone(), free.clone()], 3).unwrap();
+        assert!(!again.contains(&taken), "{again:?} holds {taken}");
+        assert_eq!(again[1], free);
+        assert!(again[0] != again[2] && again[2] != free, "{again:?}");
     }
 }
