@@ -102,7 +102,8 @@ impl Leader {
         let is_new = now_ms < self.began_ms + HEARD_TIMEOUT_MS;
         let keepers = [0, 1].map(|side| {
             let status = self.heard(side, now_ms).map(|(_, report)| &report.status);
-            status.or(known.keepers[side].as_ref().filter(|_| is_new)).cloned()
+            let inherited = if is_new { known.keepers[side].as_ref() } else { None };
+            status.or(inherited).cloned()
         });
         let mut seen = Observation { number: lease.number(), keepers, ..Observation::default() };
         let Some(permit) = lease.permit() else { return (seen, 0) };
@@ -115,7 +116,7 @@ impl Leader {
             .filter(|(age_ms, report)| report.quiet_ms.saturating_add(*age_ms) < HEARD_TIMEOUT_MS);
         seen.holder_answers = direct
             .or(relayed.and_then(|(_, report)| report.holder_answers))
-            .or(known.holder_answers.filter(|_| is_new));
+            .or(if is_new { known.holder_answers } else { None });
 
         // A holder that has just died must keep its timer.
         seen.has_successor = if bound(holder).is_some_and(|(age_ms, _)| age_ms <= RENEW_INTERVAL_MS) {

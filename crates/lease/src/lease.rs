@@ -108,7 +108,7 @@ impl Lease {
 
     /// The permit, unless the keepers must report first.
     pub fn permit(&self) -> Option<&Permit> {
-        self.permit.as_ref().filter(|_| self.is_current)
+        if self.is_current { self.permit.as_ref() } else { None }
     }
 
     /// The time that a renewal lasts, unless the lease is being removed.

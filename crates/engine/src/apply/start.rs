@@ -125,11 +125,11 @@ impl State {
         }
         run.drill_checks = drill_checks;
         self.prepare_disturbances(&mut run, &start.disturbances)?;
-        let followed = start
-            .follows
-            .get(RunField::Id.name())
-            .and_then(|id| self.runs.get(id))
-            .filter(|_| self.rules().guards_steps());
+        let followed = if self.rules().guards_steps() {
+            start.follows.get(RunField::Id.name()).and_then(|id| self.runs.get(id))
+        } else {
+            None
+        };
         let confirmed_at = followed
             .map_or(start.trigger.is_none().then_some(at.index), |followed| followed.guard.confirmed_at());
         run.guard.add_initiators(followed.iter().flat_map(|run| run.initiators(self.rules())).cloned());

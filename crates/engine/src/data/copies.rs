@@ -169,10 +169,9 @@ impl CopyRef<'_> {
         let now_ms = positions.measured.time_ms + if is_live { 0 } else { age_ms };
         let until_ms = ends.into_iter().flatten().fold(now_ms, u64::min);
         // The home can stop waiting for a copy at any time, so this holds only shortly after it was seen.
-        let sync = positions.sync.filter(|_| {
-            let recent_ms = 2 * self.interval_ms() + LAST_WRITE_MS.unsigned_abs();
-            positions.is_comparable() && !positions.is_quiet_since(until_ms.saturating_sub(recent_ms))
-        });
+        let recent_ms = 2 * self.interval_ms() + LAST_WRITE_MS.unsigned_abs();
+        let is_recent = !positions.is_quiet_since(until_ms.saturating_sub(recent_ms));
+        let sync = if positions.is_comparable() && is_recent { positions.sync } else { None };
         let is_complete = self.is_complete(positions);
         let since = |time_ms: Option<u64>| time_ms.map(|time_ms| until_ms.saturating_sub(time_ms));
         let loss_ms =
@@ -183,7 +182,7 @@ impl CopyRef<'_> {
             is_old: known.failure.is_some() || age_ms > self.max_age_ms(),
             behind_ms: loss_ms
                 .and(since(positions.applied_ms()).filter(|_| !positions.copy.is_applied()).max(loss_ms)),
-            loss_ms: loss_ms.filter(|_| known.failure.is_none()),
+            loss_ms: if known.failure.is_none() { loss_ms } else { None },
             sync,
             ..CopyStatus::default()
         }
@@ -221,8 +220,8 @@ impl CopyRef<'_> {
         if self.is_complete(positions) {
             return Some(0);
         }
-        let closed_ms =
-            self.home_lost_ms.filter(|_| self.is_home_closed).map(|ms| ms + LAST_WRITE_MS.unsigned_abs());
+        let lost_ms = if self.is_home_closed { self.home_lost_ms } else { None };
+        let closed_ms = lost_ms.map(|ms| ms + LAST_WRITE_MS.unsigned_abs());
         let fence = self.stop(positions).map(|stop| stop.at).or(fence);
         let ends = [fence.map(|fence| fence.time_ms), closed_ms, self.service_stop_ms(positions)];
         let fence_ms = ends.into_iter().flatten().min()?;

@@ -142,8 +142,10 @@ impl Positions {
     fn mark(&mut self, mark: Mark) {
         self.marks.retain(|earlier| earlier.position != mark.position);
         self.marks.push(mark);
-        let applied = self.marks.iter().rposition(|mark| mark.position <= self.copy.applied);
-        self.marks.drain(..applied.filter(|_| self.is_comparable()).unwrap_or(0));
+        if self.is_comparable() {
+            let applied = self.marks.iter().rposition(|mark| mark.position <= self.copy.applied);
+            self.marks.drain(..applied.unwrap_or(0));
+        }
         if self.marks.len() > MAX_MARKS {
             let received = self.marks.iter().rposition(|mark| mark.position <= self.copy.position);
             let gap_ms = |at: &usize| self.marks[at + 1].asked_ms.saturating_sub(self.marks[at - 1].asked_ms);
@@ -185,13 +187,18 @@ impl Positions {
 
     /// Until when it has applied every write. A copy that was behind from the start counts from that start.
     pub(super) fn applied_ms(&self) -> Option<u64> {
-        let first_ms = self.marks.first().filter(|_| self.is_comparable()).map(|mark| mark.asked_ms);
+        if !self.is_comparable() {
+            return None;
+        }
+        let first_ms = self.marks.first().map(|mark| mark.asked_ms);
         self.complete_until_ms(self.copy.applied).or(first_ms)
     }
 
     fn complete_until_ms(&self, position: u64) -> Option<u64> {
-        let mark = self.marks.iter().rfind(|mark| mark.position <= position);
-        mark.filter(|_| self.is_comparable()).map(|mark| mark.asked_ms)
+        if !self.is_comparable() {
+            return None;
+        }
+        self.marks.iter().rfind(|mark| mark.position <= position).map(|mark| mark.asked_ms)
     }
 
     /// Whether the home has not answered after this time.

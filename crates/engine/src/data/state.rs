@@ -223,8 +223,9 @@ impl CopyState {
             positions.add(comparison, sync);
             let heard_ms = measurement.home_heard_wall_ms.map(|wall_ms| positions.time_ms(wall_ms));
             positions.heard_ms = positions.heard_ms.max(heard_ms);
-            let applied_ms = positions.applied_ms().filter(|_| !comparison.home.is_empty());
-            if let Some(applied_ms) = applied_ms {
+            if !comparison.home.is_empty()
+                && let Some(applied_ms) = positions.applied_ms()
+            {
                 self.note_lag(measurement.wall_ms, comparison.copy_asked.time_ms.saturating_sub(applied_ms));
             }
             Ok(())
@@ -270,7 +271,7 @@ impl CopyState {
         self.note_problem(outputs, measured_ms.is_some() || basis == Basis::Home);
         // A copy keeps what it has received, so its lag grows no faster than time. A backup can be deleted.
         let can_extrapolate = basis != Basis::Unstated && !by.is_periodic() && self.failure.is_none();
-        let previous = self.samples.last().filter(|_| can_extrapolate);
+        let previous = if can_extrapolate { self.samples.last() } else { None };
         let bound = |measured_ms: Option<u64>, field: fn(&Sample) -> u64| {
             let grown = |sample: &Sample| field(sample).saturating_add(elapsed_ms(sample.wall_ms, wall_ms));
             measured_ms.into_iter().chain(previous.map(grown)).min()
@@ -315,9 +316,10 @@ impl CopyState {
     /// The sample that counts. Once the home is gone, a value without a stated basis can only rise.
     pub(crate) fn sample(&self, home_lost_wall_ms: Option<i64>) -> Option<Sample> {
         let newest = *self.samples.last()?;
-        let Some(lost_ms) = home_lost_wall_ms.filter(|_| newest.basis == Basis::Unstated) else {
+        let Some(lost_ms) = home_lost_wall_ms else { return Some(newest) };
+        if newest.basis != Basis::Unstated {
             return Some(newest);
-        };
+        }
         let first = self.samples.iter().rposition(|sample| sample.wall_ms <= lost_ms).unwrap_or(0);
         self.samples[first..].iter().rev().max_by_key(|sample| sample.loss_ms).copied()
     }

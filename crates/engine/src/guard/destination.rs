@@ -36,7 +36,7 @@ impl Records<'_> {
     pub(crate) fn explain_needless(&self, intent: &Intent, lost: Option<&str>) -> Option<String> {
         let reasons = intent.services().into_iter().map(|name| self.explain_in_place(name, intent, lost));
         let reasons: Vec<String> = reasons.collect::<Option<_>>()?;
-        reasons.into_iter().next().filter(|_| intent.is_certain())
+        if intent.is_certain() { reasons.into_iter().next() } else { None }
     }
 
     fn explain_in_place(&self, name: &str, intent: &Intent, lost: Option<&str>) -> Option<String> {

@@ -27,7 +27,10 @@ pub fn detect(state: &State, now_wall_ms: i64, uptimes: &[Duration]) -> Option<C
     let applies = state.rules().records_outages() && state.leader.term > 0;
     let is_brief = state.rules().guards_steps()
         && (0..=LONG_OUTAGE_MS).contains(&now_wall_ms.saturating_sub(state.stamp.wall_ms));
-    judge(state.stamp.wall_ms, now_wall_ms, uptimes).filter(|_| applies && !is_brief)
+    if !applies || is_brief {
+        return None;
+    }
+    judge(state.stamp.wall_ms, now_wall_ms, uptimes)
 }
 
 fn judge(newest_wall_ms: i64, now_wall_ms: i64, uptimes: &[Duration]) -> Option<Command> {

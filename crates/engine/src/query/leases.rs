@@ -14,7 +14,10 @@ use crate::state::State;
 impl State {
     /// The lease of a service, unless the state may be an old copy, which must permit nothing.
     pub fn trusted_lease(&self, name: &str) -> Option<&Lease> {
-        self.services.by_name().get(name)?.lease().filter(|_| self.reconciliation.unconfirmed.is_none())
+        if self.reconciliation.unconfirmed.is_some() {
+            return None;
+        }
+        self.services.by_name().get(name)?.lease()
     }
 
     /// The services that have a lease, each with its lease.

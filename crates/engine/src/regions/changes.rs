@@ -35,8 +35,11 @@ impl Contacts {
             let agents = agents.in_region(region);
             contact.machines = caveat::count_machines(agents.clone(), contact.coordinators);
             // A person's declaration, or a confirmed isolation, leaves no doubt.
-            contact.caveat =
-                caveat::judge(agents, contact.coordinators, rules).filter(|_| !lost.contains_key(region));
+            contact.caveat = if lost.contains_key(region) {
+                None
+            } else {
+                caveat::judge(agents, contact.coordinators, rules)
+            };
         }
     }
 

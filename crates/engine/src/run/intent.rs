@@ -107,7 +107,10 @@ pub(crate) fn can_activate(run: &Run, plans: &Plans, service: &str) -> bool {
 
 /// The service and the region, if a trigger has started the run for a side that was down and now serves, and no person has confirmed it.
 pub(crate) fn recovered_side<'a>(run: &'a Run, records: &Records<'a>) -> Option<(&'a str, &'a str)> {
-    let trigger = run.trigger().filter(|_| run.guard.confirmed_at().is_none())?;
+    if run.guard.confirmed_at().is_some() {
+        return None;
+    }
+    let trigger = run.trigger()?;
     let service = &records.automations.get(Kind::Trigger, trigger)?.automation.service_condition()?.service;
     let region = run.services.lost_region()?;
     (records.serving(service).any(|other| other == region)

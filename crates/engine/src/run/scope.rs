@@ -149,9 +149,11 @@ pub(crate) fn undo<'a>(run: &Run, plans: &'a Plans, index: StepIndex, rules: Rul
         version(run, plans, run.steps[index].origin.frame).plan.drills_as_written.0
             && step.service_changes.0.is_empty()
     };
-    step.undo
-        .as_deref()
-        .filter(|_| !(run.drill && step.has_stand_in() && rules.skips_undos_of_stand_ins()) || is_meant())
+    let undo = step.undo.as_deref()?;
+    if run.drill && step.has_stand_in() && rules.skips_undos_of_stand_ins() && !is_meant() {
+        return None;
+    }
+    Some(undo)
 }
 
 /// What the step does in the forward direction, also while it is being undone.

@@ -127,7 +127,8 @@ impl Transition<'_> {
         if self.pass.yields && slots > 0 && available.agent_for_step(index, region, 0).is_some() {
             return Err(Blocker::Busy(region.to_owned()));
         }
-        let elsewhere = || available.elsewhere(region, slots).filter(|_| self.may_move(index, region));
+        let elsewhere =
+            || if self.may_move(index, region) { available.elsewhere(region, slots) } else { None };
         match available.agent_for_step(index, region, slots).or_else(elsewhere) {
             Some(agent) => Ok(agent.join.instance.clone()),
             None if available.agent_for_step(index, region, 0).is_none() => {

@@ -50,8 +50,8 @@ impl Transition<'_> {
     fn withdraw_unbegun(&mut self, frame: usize, reason: &str) {
         for index in self.run.open.clone() {
             let state = &self.run.steps[index];
-            let attempt = state.current().filter(|_| state.direction == Direction::Do);
-            let unbegun = attempt.is_some_and(|attempt| attempt.is_under_way() && attempt.begun.is_none());
+            let unbegun = state.direction == Direction::Do
+                && state.current().is_some_and(|attempt| attempt.is_under_way() && attempt.begun.is_none());
             if unbegun && self.run.is_within(index, frame) {
                 self.withdraw(index, reason);
             }

@@ -14,7 +14,7 @@ impl Transition<'_> {
     /// Why some of an attempt's outputs are missing, if anybody needs them. Nobody needs those of an undo.
     pub(crate) fn missing_outputs(&self, index: StepIndex, ending: &AttemptResult) -> Option<String> {
         let counts = self.rules.checks_outputs() && self.direction(index) == Direction::Do;
-        ending.lacks.clone().filter(|_| counts)
+        if counts { ending.lacks.clone() } else { None }
     }
 
     /// Handles a step that took effect without all of its outputs. An idempotent step is repeated while it has attempts

@@ -111,7 +111,9 @@ impl Transition<'_> {
         self.lock(index)?;
         self.adopt(index, evidence, awaited);
         let reason = self.recorded(Reason::OtherIds);
-        if let Some(attempt) = self.attempt(index).filter(|_| has_other_ids) {
+        if let Some(attempt) = self.attempt(index)
+            && has_other_ids
+        {
             attempt.reason = Some(reason);
         }
         Ok(true)
@@ -169,7 +171,9 @@ impl Transition<'_> {
     /// For a step of `finally`: an attempt that may have been its own under another id. A run can end more or less often
     /// than in the lost time, and an id of an older cluster version does not tell which run it followed.
     fn evidence_of_other_finally(&mut self, index: StepIndex) -> Option<Evidence> {
-        self.run.follows_number.filter(|_| self.may_assume(index))?;
+        if self.run.follows_number.is_none() || !self.may_assume(index) {
+            return None;
+        }
         let id = &self.run.id;
         let name = self.name(index);
         let is_related = |run: &String| {
@@ -183,7 +187,10 @@ impl Transition<'_> {
 
     /// An attempt that must be assumed, because an agent in the region will never report what it did.
     fn assume_evidence(&mut self, index: StepIndex, region: &str) -> Option<Evidence> {
-        let instance = self.reconciliation.blank.get(region).filter(|_| self.may_assume(index))?.clone();
+        let instance = self.reconciliation.blank.get(region)?.clone();
+        if !self.may_assume(index) {
+            return None;
+        }
         let token = self.next_token();
         Some(Evidence { token, instance, host: String::new(), held: false, ending: None, direction: None })
     }

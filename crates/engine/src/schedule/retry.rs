@@ -24,9 +24,10 @@ impl Transition<'_> {
 
     /// The pause that the receiver of a notification has asked for, milliseconds. No target may delay a recovery in this way.
     pub(crate) fn requested_pause_ms(&self, ending: &AttemptResult) -> u64 {
-        let counts = self.rules.honours_retry_after() && self.run.kind() == PlanKind::Notification;
-        let seconds =
-            ending.outputs.get(reserved::RETRY_AFTER).filter(|_| counts).and_then(|text| text.parse().ok());
+        if !self.rules.honours_retry_after() || self.run.kind() != PlanKind::Notification {
+            return 0;
+        }
+        let seconds = ending.outputs.get(reserved::RETRY_AFTER).and_then(|text| text.parse().ok());
         MAX_REQUESTED_PAUSE_S.min(seconds.unwrap_or(0)) * 1000
     }
 
@@ -112,7 +113,8 @@ impl Transition<'_> {
         let work = self.work(index);
         let under_way = state.current().is_some_and(Attempt::is_under_way);
         let may_have_happened = (under_way || state.may_have_acted()) && work.idempotent && state.unwind;
-        match self.undo_of(index).filter(|_| may_have_happened) {
+        let undo = if may_have_happened { self.undo_of(index) } else { None };
+        match undo {
             Some(undo) if undo.idempotent => {
                 self.end_attempt(index, Outcome::Unknown, None);
                 self.release_step(index);

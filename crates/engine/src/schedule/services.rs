@@ -114,11 +114,10 @@ impl Transition<'_> {
                 && attempt.has_begun_since_grant()
                 && !matches!(attempt.cause().as_deref(), Some(Reason::ReportedLate(_)))
         };
-        let attempt = self.run.steps[index].attempts.iter().rfind(is_given_up);
-        let Some(attempt) = attempt.filter(|_| self.rules.judges_serving() && !self.work(index).fenced)
-        else {
+        let Some(attempt) = self.run.steps[index].attempts.iter().rfind(is_given_up) else { return };
+        if !self.rules.judges_serving() || self.work(index).fenced {
             return;
-        };
+        }
         let is_reversed = attempt.direction != self.direction(index);
         for change in self.service_changes(index).iter().filter(|change| change.activates == is_reversed) {
             let late = LateStop { instance: (*attempt.instance).clone(), host: attempt.host.to_string() };
@@ -200,7 +199,9 @@ impl Transition<'_> {
 
     fn take_back_changes(&mut self, index: StepIndex, before: Vec<Option<Activity>>) {
         for (change, before) in self.declared_changes(index).into_iter().zip(before) {
-            if let Some(before) = before.filter(|_| self.awaits_step(&change, index)) {
+            if let Some(before) = before
+                && self.awaits_step(&change, index)
+            {
                 self.services.set_by_run(self.at, &change, &self.run.id, before);
                 self.services.restore_permit(self.at, &change.service);
             }

@@ -209,7 +209,9 @@ impl Transition<'_> {
             }
             return;
         }
-        if let Some(region) = self.isolates(index).filter(|_| self.rules.guards_steps()) {
+        if self.rules.guards_steps()
+            && let Some(region) = self.isolates(index)
+        {
             self.drop_probing(index);
             self.contacts.note_undone(region, self.run.id.clone());
         }

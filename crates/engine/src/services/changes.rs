@@ -76,7 +76,9 @@ impl Services {
         is_active: bool,
         rules: Rules,
     ) {
-        if let Some(Side { history, activity, .. }) = self.side_mut(key).filter(|_| rules.judges_serving()) {
+        if let Some(Side { history, activity, .. }) = self.side_mut(key)
+            && rules.judges_serving()
+        {
             history.note_change(at, None, activity, is_active);
             history.activation.iter_mut().for_each(|activation| activation.is_unfinished = false);
             history.late_stops.clear();
@@ -87,7 +89,9 @@ impl Services {
     }
 
     pub(crate) fn set_by_check(&mut self, at: Moment, key: SideKey<'_>, activity: Activity, rules: Rules) {
-        if let Some(side) = self.side_mut(key).filter(|_| rules.judges_serving()) {
+        if let Some(side) = self.side_mut(key)
+            && rules.judges_serving()
+        {
             side.history.denied_ms = (side.activity == Activity::Active).then_some(at.stamp.time_ms);
             if side.is_only_fenced() {
                 side.history.returned_ms = Some(at.stamp.time_ms);

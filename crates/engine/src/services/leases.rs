@@ -23,12 +23,13 @@ impl Side {
         let is_denied = self.activity == Activity::Unknown(Doubt::Drift { found_active: false });
         let is_down = matches!(history.health, Health::Down | Health::RunOut)
             && (is_denied || self.activity == Activity::Active);
-        let denied_ms = history.denied_ms.filter(|_| is_denied);
+        let denied_ms = if is_denied { history.denied_ms } else { None };
         if history.health == Health::Serving {
             // A server that listens again gets the full time, and is starting while its check cannot tell.
-            return denied_ms
-                .filter(|_| history.check_failure.is_none())
-                .map(|ms| ms.max(history.health_since_ms));
+            if history.check_failure.is_some() {
+                return None;
+            }
+            return denied_ms.map(|ms| ms.max(history.health_since_ms));
         }
         denied_ms.into_iter().chain(is_down.then_some(history.health_since_ms)).min()
     }
@@ -184,7 +185,10 @@ impl Records<'_> {
             lease.health(*side) == Health::Closed
                 && lease.keeper(*side).map_or(!lease.is_declared_off(*side), |keeper| keeper.is_listening)
         };
-        match (0..2).find(may_write).filter(|_| new.lease_ms.is_none()) {
+        if new.lease_ms.is_some() {
+            return Ok(());
+        }
+        match (0..2).find(may_write) {
             None => Ok(()),
             Some(side) => Err(Rejection::Refused(format!(
                 "without its lease, {name} would be open in {0}, where a server may take writes; rebuild or stop that server first, or \

@@ -41,7 +41,10 @@ impl<'a> Selection<'a> {
 
     /// The run that has not finished draining a side in stages. The side is inactive from the first of them on.
     fn run_leaving(&self, region: &str) -> Option<&'a String> {
-        self.record.sides.get(region)?.history.unfinished_stop.as_ref().filter(|_| !self.has_successor)
+        if self.has_successor {
+            return None;
+        }
+        self.record.sides.get(region)?.history.unfinished_stop.as_ref()
     }
 
     fn is_active(&self, region: &str) -> bool {

@@ -92,7 +92,10 @@ impl Regions<'_> {
 
     /// When a silent region last answered a coordinator, in cluster time.
     pub(super) fn last_contact_ms(&self, region: &str) -> Option<u64> {
-        self.contacts.by_region().get(region)?.last_answer_ms.filter(|_| self.is_silent(region))
+        if !self.is_silent(region) {
+            return None;
+        }
+        self.contacts.by_region().get(region)?.last_answer_ms
     }
 
     /// When a region was last heard, if it is silent or was declared lost.
@@ -180,9 +183,8 @@ impl<'a> Records<'a> {
         if side.history.health != Health::Unwatched {
             return side.down_with_lease_ms();
         }
-        side.history
-            .denied_ms
-            .filter(|_| side.activity == Activity::Unknown(Doubt::Drift { found_active: false }))
+        let is_denied = side.activity == Activity::Unknown(Doubt::Drift { found_active: false });
+        if is_denied { side.history.denied_ms } else { None }
     }
 
     /// Whether a side that was down serves again, has been replaced, or was stopped on purpose.
@@ -213,7 +215,10 @@ impl<'a> Records<'a> {
         if side.history.health == Health::Closed {
             return self.rejoinable_since_ms(name, region);
         }
-        let since_ms = side.history.returned_ms.filter(|_| !self.regions.is_isolated(region, side))?;
+        let since_ms = side.history.returned_ms?;
+        if self.regions.is_isolated(region, side) {
+            return None;
+        }
         let (service, record) = self.find(name)?;
         let is_successor = |(other, state): (&String, &Side)| {
             let is_being_activated = state.activated > side.activated

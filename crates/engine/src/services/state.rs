@@ -178,7 +178,7 @@ impl History {
     /// Notes that a run or a person has activated or stopped the side.
     pub(super) fn note_change(&mut self, at: Moment, run: Option<&str>, before: &Activity, is_active: bool) {
         (self.returned_ms, self.is_fenced_by_hand) = (None, false);
-        self.unfinished_stop = run.filter(|_| !is_active).map(str::to_owned);
+        self.unfinished_stop = if is_active { None } else { run.map(str::to_owned) };
         if is_active {
             // The check and the keeper have yet to see the new server.
             (self.denied_ms, self.health_since_ms) = (None, at.stamp.time_ms);

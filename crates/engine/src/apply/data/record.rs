@@ -26,8 +26,11 @@ impl State {
         measured: &CopyState,
     ) -> Reply {
         let copy = self.copy(data, region).filter(|copy| copy.state.generation == generation);
+        let Some(copy) = copy else { return Ok(Answer::Done) };
         // A copy that is being promoted no longer says what the promotion loses.
-        let Some(copy) = copy.filter(|_| !self.is_being_promoted(data)) else { return Ok(Answer::Done) };
+        if self.is_being_promoted(data) {
+            return Ok(Answer::Done);
+        }
         let problems = copy.status_of(measured, at.stamp.wall_ms).problems;
         let flaws = |copy: &CopyState| (copy.problem.is_some(), copy.failure.is_some());
         let is_explained = self.is_silence_reported(region)
@@ -114,9 +117,8 @@ impl State {
                     self.datasets.move_home(at, &data, &region, None);
                     continue;
                 };
-                let began = self
-                    .promoted_at(at, &run.steps[step])
-                    .filter(|_| run.steps[step].direction == Direction::Do);
+                let is_forward = run.steps[step].direction == Direction::Do;
+                let began = if is_forward { self.promoted_at(at, &run.steps[step]) } else { None };
                 let plan = &scope::version(run, &self.plans, run.steps[step].origin.frame).plan;
                 if let Some(promotion) = self.promotion(run, plan, &data, region.clone(), began) {
                     self.move_home(at, &run.id.clone(), promotion);

@@ -30,7 +30,8 @@ impl State {
             let recovered = if stops.is_empty() { BTreeSet::new() } else { self.data_of_run(&run) };
             for StopReport { region, stop, was_down } in &stops {
                 for name in &recovered {
-                    let at = self.found_dead(name, at.stamp).filter(|_| *was_down).unwrap_or(stop.at);
+                    let at =
+                        if *was_down { self.found_dead(name, at.stamp).unwrap_or(stop.at) } else { stop.at };
                     self.datasets.note_stop(name, region, &Stop { at, ..stop.clone() });
                 }
             }
@@ -40,7 +41,10 @@ impl State {
 
     /// When the check of its service found the home of a dataset dead, unless the home has answered since.
     fn found_dead(&self, name: &str, now: Stamp) -> Option<Stamp> {
-        let (_, state) = self.dataset(name).filter(|_| self.rules().discounts_downtime())?;
+        if !self.rules().discounts_downtime() {
+            return None;
+        }
+        let (_, state) = self.dataset(name)?;
         let time_ms = self.services.side(self.service_of(name)?, &state.home)?.history.denied_ms?;
         let wall_ms = now.wall_ms.saturating_sub_unsigned(now.time_ms.saturating_sub(time_ms));
         state.is_home_quiet_since(time_ms).then_some(Stamp { time_ms, wall_ms })

@@ -138,8 +138,10 @@ impl Transition<'_> {
     /// Skips or fails a step that can only run in a region that is lost. True if it did.
     pub(crate) fn end_in_lost_region(&mut self, index: StepIndex, region: &str) -> bool {
         let step = self.step(index);
-        let is_bound = !step.elsewhere && !sabotage::planted(Bug::AnyRegion);
-        let Some(lost) = self.lost.get(region).filter(|_| is_bound) else { return false };
+        if step.elsewhere || sabotage::planted(Bug::AnyRegion) {
+            return false;
+        }
+        let Some(lost) = self.lost.get(region) else { return false };
         let reason = match &lost.isolated_by {
             Some(_) => format!("region {region} is isolated"),
             None => format!("region {region} was declared lost by {}", lost.operator),

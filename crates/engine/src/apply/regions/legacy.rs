@@ -38,8 +38,9 @@ impl Transition<'_> {
             if self.run.steps[index].status == Status::AwaitingApproval
                 && let Some(region) = self.isolates(index)
             {
-                let question = self.isolation_question(index, &region);
-                self.update_question(index, question.filter(|_| !self.lost.contains_key(&region)));
+                let is_lost = self.lost.contains_key(&region);
+                let question = if is_lost { None } else { self.isolation_question(index, &region) };
+                self.update_question(index, question);
             }
         }
     }

@@ -19,7 +19,7 @@ impl State {
             self.agents.change(&name, |agent| agent.stopped_ms = Some(at.stamp.time_ms));
         }
         let asks = !self.active.is_empty() && !sabotage::planted(Bug::TrustedCopy);
-        if let Some(since_wall_ms) = may_be_old.filter(|_| asks) {
+        if asks && let Some(since_wall_ms) = may_be_old {
             let runs = self.started;
             let tokens = self.tokens;
             self.reconciliation.unconfirmed = Some(Unconfirmed { runs, tokens, since_wall_ms });

@@ -37,7 +37,7 @@ impl State {
         self.tokens = self.tokens.max(newest.unwrap_or(0));
         for (key, held) in held.iter().map(|key| (key, true)).chain(over.iter().map(|key| (key, false))) {
             let direction =
-                directions.get(&key.token).copied().filter(|_| self.rules().pauses_restored_runs());
+                if self.rules().pauses_restored_runs() { directions.get(&key.token).copied() } else { None };
             self.apply_recounted(at, key, held, direction, instance, &host);
         }
         let missed = self.reconciliation.unreported.get(&instance.agent);
@@ -65,12 +65,15 @@ impl State {
         let older = |id: &str| self.runs.get(id).filter(|run| self.reconciliation.predates_epoch(run));
         let run = older(&key.run);
         // A run of `finally` that began in the lost time begins again, with the same id.
-        let followed =
-            finally_id::followed(&key.run).and_then(older).filter(|_| self.rules().reconciles_finally());
+        let followed = if self.rules().reconciles_finally() {
+            finally_id::followed(&key.run).and_then(older)
+        } else {
+            None
+        };
         // But if an older cluster version gave that id, the attempt may belong to any run of the plan.
         let is_known = run.is_some_and(|run| run.number <= self.reconciliation.runs);
-        let of_any_run = finally_id::plan_key(&key.run)
-            .filter(|_| !is_known && self.reconciliation.finally_named_from.is_some());
+        let is_ambiguous = !is_known && self.reconciliation.finally_named_from.is_some();
+        let of_any_run = if is_ambiguous { finally_id::plan_key(&key.run) } else { None };
         let Some(id) = of_any_run.or(run.or(followed).map(|_| key.run.as_str())) else { return };
         if let Some(run) = run
             && let Some(index) = scope::find(run, &self.plans, &key.step)
@@ -99,7 +102,9 @@ impl State {
         let agent = instance.agent.clone();
         let event = Event::EvidenceHeard { step, agent, token, held };
         self.record_of_lost_time(at, id, event);
-        if let Some(index) = index.filter(|_| self.rules().reconciles_undos()) {
+        if self.rules().reconciles_undos()
+            && let Some(index) = index
+        {
             self.transition(at, &key.run, |transition| transition.pause_if_undone(index, token, direction));
         }
     }
@@ -109,7 +114,9 @@ impl Transition<'_> {
     /// Judges the journals' attempts again for a run that had ended when they were reported.
     pub(crate) fn pause_if_any_undone(&mut self) {
         for index in 0..self.run.steps.len() {
-            if let Some(evidence) = self.evidence(index).filter(|_| self.rules.pauses_restored_runs()) {
+            if let Some(evidence) = self.evidence(index)
+                && self.rules.pauses_restored_runs()
+            {
                 self.pause_if_undone(index, evidence.token, evidence.direction);
             }
         }

@@ -142,9 +142,7 @@ impl State {
         is_active: bool,
     ) -> Reply {
         let is_current = self.service(name).is_some_and(|(_, record)| record.generation == generation);
-        if let Some(next) =
-            self.records().activity_after_check(name, region, is_active).filter(|_| is_current)
-        {
+        if is_current && let Some(next) = self.records().activity_after_check(name, region, is_active) {
             let is_drift = matches!(next, Activity::Unknown(_));
             self.services.set_by_check(at, (name, region), next, self.rules());
             if is_drift {

@@ -95,8 +95,9 @@ impl State {
         let mut params = plan.with_service_defaults(given, &self.service_defaults(plan, lost));
         let changes_service =
             || self.plan_and_children(plan).iter().any(|plan| !plan.changed_services().is_empty());
-        if let Some(lost) =
-            lost.filter(|_| plan.params.iter().any(|param| param.name == FROM) && changes_service())
+        if let Some(lost) = lost
+            && plan.params.iter().any(|param| param.name == FROM)
+            && changes_service()
         {
             params.entry(FROM.to_owned()).or_insert_with(|| lost.to_owned());
         }
@@ -159,8 +160,10 @@ impl State {
             }
         }
         let records = self.records();
-        let begins_now = !is_delayed && !run.drill && run.kind() == PlanKind::Registered;
-        let Some(name) = records.find_unchanged(&intent, "").filter(|_| begins_now) else { return Ok(()) };
+        if is_delayed || run.drill || run.kind() != PlanKind::Registered {
+            return Ok(());
+        }
+        let Some(name) = records.find_unchanged(&intent, "") else { return Ok(()) };
         let active = Vec::from_iter(records.active(name));
         Err(Rejection::Refused(format!(
             "{name} is already active in {} only, so plan `{}` would change nothing; if the record is wrong, correct it with \

@@ -161,8 +161,8 @@ impl State {
     ) -> Result<BTreeMap<String, String>, String> {
         let mut params = trigger.params(labels)?;
         // With a lost region, the start chooses the successor.
-        if let Some(version) =
-            self.newest_version(&trigger.then.plan).filter(|_| lost_region(trigger, labels).is_none())
+        if let Some(version) = self.newest_version(&trigger.then.plan)
+            && lost_region(trigger, labels).is_none()
         {
             self.add_successors(&version.plan, &mut params, None);
         }
@@ -171,7 +171,10 @@ impl State {
 
     /// The run that a trigger would start for a cause, if the records of services can tell about it.
     pub(crate) fn draft_for(&self, at: Moment, trigger: &Trigger, cause: &Cause) -> Option<Run> {
-        let params = self.params_of(trigger, &cause.labels).ok().filter(|_| self.rules().judges_serving())?;
+        if !self.rules().judges_serving() {
+            return None;
+        }
+        let params = self.params_of(trigger, &cause.labels).ok()?;
         self.draft_run(at, &start_of(trigger, cause, &Request::new("", ""), &params, ""))
     }
 

@@ -53,8 +53,7 @@ impl State {
             let failures = Failures { count: known.count.saturating_add(1), index: at.index, repeat_ms };
             let name = one.automation.about().name.clone();
             let regions = self.service(&condition.service).map(|(service, _)| &service.regions);
-            if let Some(side) =
-                regions.and_then(|all| all.iter().position(|own| own == region)).filter(|_| has_failed)
+            if has_failed && let Some(side) = regions.and_then(|all| all.iter().position(|own| own == region))
             {
                 self.held_starts.remove(&name, Condition::Side(side));
             }

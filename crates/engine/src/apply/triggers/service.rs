@@ -153,7 +153,10 @@ impl State {
     pub(crate) fn explain_needless(&self, run: &Run) -> Option<String> {
         let intent = self.rules().judges_serving().then(|| Intent::of_run(run, &self.plans, self.rules()))?;
         let is_drilled = intent.services().into_iter().any(|name| self.drill_changing(name).is_some());
-        self.records().explain_needless(&intent, run.services.lost_region()).filter(|_| !is_drilled)
+        if is_drilled {
+            return None;
+        }
+        self.records().explain_needless(&intent, run.services.lost_region())
     }
 
     /// Why a condition may be about an earlier side of a service, and not about the one that the run would leave.

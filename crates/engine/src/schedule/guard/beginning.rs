@@ -37,7 +37,10 @@ pub(crate) struct PlanRequest<'a> {
 impl<'a> PlanRequest<'a> {
     /// The run's own plan, if its plans use services.
     fn of_run(run: &Run, plans: &'a Plans, records: &Records<'_>) -> Option<PlanRequest<'a>> {
-        let given = run.services.requested().filter(|_| run.kind() != PlanKind::Finally)?.given.clone();
+        if run.kind() == PlanKind::Finally {
+            return None;
+        }
+        let given = run.services.requested()?.given.clone();
         let (plan, params) = (&scope::version(run, plans, 0).plan, run.frames[0].params.clone());
         Some(PlanRequest { plan, given, params, intent: Intent::of_run(run, plans, records.rules) })
     }
@@ -80,7 +83,9 @@ impl<'a> PlanRequest<'a> {
 
     /// The warnings about a run that begins now.
     fn judge_run(&self, records: &Records<'_>, run: &Run, plans: &Plans) -> Vec<LimitWarning> {
-        if let Some(service) = records.find_unchanged(&self.intent, &run.id).filter(|_| !run.drill) {
+        if !run.drill
+            && let Some(service) = records.find_unchanged(&self.intent, &run.id)
+        {
             let active = Vec::from_iter(records.active(service)).join(", ");
             return vec![LimitWarning::new(service, &active, Breach::NoChange)];
         }
@@ -106,7 +111,7 @@ impl<'a> PlanRequest<'a> {
                 // The run may repair a copy before it stops anything.
                 let successors =
                     if self.intent.activations(service).next().is_some() { &self.intent } else { &finally };
-                last.judge(records, successors, |_| None).filter(|_| *activity != Activity::Inactive)
+                if *activity == Activity::Inactive { None } else { last.judge(records, successors, |_| None) }
             })
         };
         // One service without a successor must not hold up the others. Its own steps ask.
@@ -228,7 +233,9 @@ impl<'a> Transition<'a> {
         lost: Option<&str>,
     ) -> Option<BTreeMap<String, String>> {
         let PlanRequest { plan, given, intent, .. } = request;
-        inferred(plan, given).next().filter(|_| !intent.has_activation())?;
+        if inferred(plan, given).next().is_none() || intent.has_activation() {
+            return None;
+        }
         let values = plan.with_service_defaults(given, &self.services.defaults_for(plan, lost));
         let params = plan.resolve_params(&values, self.rules.version()).ok()?;
         find_collision(plan, given, &params).is_none().then_some(params)
@@ -256,13 +263,16 @@ impl<'a> Transition<'a> {
         self.run.services.requested()?;
         let request = self.child_request(index)?;
         let has_left = request.plan.services_in_defaults().any(|service| self.has_moved(service));
-        self.present_params(&request, self.run.services.lost_region().filter(|_| !has_left))
+        let lost = if has_left { None } else { self.run.services.lost_region() };
+        self.present_params(&request, lost)
     }
 
     /// Objects to a child plan whose direction is out of date, and skips one that would change nothing.
     pub(super) fn judge_child(&self, index: StepIndex) -> Option<Verdict> {
         // A person has asked for a repetition.
-        self.run.services.requested().filter(|_| self.run.frame_of(index).is_none())?;
+        if self.run.services.requested().is_none() || self.run.frame_of(index).is_some() {
+            return None;
+        }
         let (mut request, records) = (self.child_request(index)?, self.records());
         let is_present = self.present_child_params(index).map(|params| {
             request.intent =
@@ -291,10 +301,13 @@ impl<'a> Transition<'a> {
         let needless = unchanged.map(|service| {
             format!("{service} serves in {}", Vec::from_iter(records.serving(service)).join(", "))
         });
-        let by_trigger = || records.explain_needless(&request.intent, self.run.services.lost_region());
-        if let Some(why) =
-            needless.or_else(|| self.run.trigger().filter(|_| !has_changed).and_then(|_| by_trigger()))
-        {
+        let by_trigger = || {
+            if self.run.trigger().is_none() || has_changed {
+                return None;
+            }
+            records.explain_needless(&request.intent, self.run.services.lost_region())
+        };
+        if let Some(why) = needless.or_else(by_trigger) {
             return Some(Verdict::Skip(format!("{why}, so its plan has nothing to do").into()));
         }
         ask.or_else(|| {

@@ -57,8 +57,8 @@ impl Transition<'_> {
 
     /// Objects if the step isolates a region, nobody has confirmed that, and Baton may not decide it alone.
     pub(super) fn judge_isolation(&self, index: StepIndex) -> Option<Verdict> {
-        let region = self.isolates(index).filter(|_| self.direction(index) == Direction::Do)?;
-        if self.is_confirmed(&region) {
+        let region = self.isolates(index)?;
+        if self.direction(index) != Direction::Do || self.is_confirmed(&region) {
             return None;
         }
         let state = &self.run.steps[index];
@@ -73,7 +73,10 @@ impl Transition<'_> {
         if let Some(from_ms) = from_ms.filter(|from_ms| *from_ms > self.now_ms() && !is_asked) {
             return Some(Verdict::Wait(Blocker::Until(from_ms)));
         }
-        question.filter(|_| !is_answered).map(|question| Verdict::Ask { question, about: index })
+        if is_answered {
+            return None;
+        }
+        question.map(|question| Verdict::Ask { question, about: index })
     }
 
     /// Whether the region is lost already, or a person has started or escalated the run since it was last heard again.
@@ -161,7 +164,9 @@ impl Transition<'_> {
     }
 
     fn objection_of_trigger(&self) -> Option<Objection> {
-        self.run.trigger().filter(|_| self.rules.guards_steps())?;
+        if self.run.trigger().is_none() || !self.rules.guards_steps() {
+            return None;
+        }
         if self.automations.off().is_some() {
             return Some(Objection::AutomationOff);
         }

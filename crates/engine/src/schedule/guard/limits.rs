@@ -111,10 +111,10 @@ impl Transition<'_> {
         let (direction, before) = self.run.services.progress().get(&index)?.before.as_ref()?;
         let side = self.services.side(&change.service, &change.region)?;
         let is_own = self.regions().activity(&change.region, side).awaits(&self.run.id, index);
-        before
-            .get(all.iter().position(|other| other == change)?)?
-            .as_ref()
-            .filter(|_| is_own && *direction == self.direction(index))
+        if !is_own || *direction != self.direction(index) {
+            return None;
+        }
+        before.get(all.iter().position(|other| other == change)?)?.as_ref()
     }
 
     /// A step that will activate a side which is inactive now, and for which the run is working, as in a rolling restart.
@@ -132,10 +132,10 @@ impl Transition<'_> {
         };
         let can_begin = |other: StepIndex| other != index && !self.run.steps[other].cannot_begin;
         let changing = isolating::listed_steps(self.run, self.plans, |version| &version.changing);
-        changing.into_iter().find(is_coming).filter(|_| {
-            self.run.is_working_apart_from(StepState::is_holding)
-                || self.run.runnable.iter().any(|(_, other)| can_begin(*other))
-        })
+        let coming = changing.into_iter().find(is_coming)?;
+        let is_working = self.run.is_working_apart_from(StepState::is_holding)
+            || self.run.runnable.iter().any(|(_, other)| can_begin(*other));
+        is_working.then_some(coming)
     }
 
     /// Another step of the run whose attempt is changing the service in a region that `matters`.

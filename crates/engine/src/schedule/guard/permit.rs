@@ -66,9 +66,12 @@ impl Transition<'_> {
         let may_be_active = self.services.side(&service, &region)?.may_be_active();
         let is_holder = lease.permit().map(|permit| permit.holder == own);
         if self.direction(index) == Direction::Do {
-            return ask(Breach::HolderWouldFollow).filter(|_| is_holder.unwrap_or(may_be_active));
+            return if is_holder.unwrap_or(may_be_active) { ask(Breach::HolderWouldFollow) } else { None };
         }
-        let mut next = Some(lease.clone()).filter(|_| is_holder != Some(true))?;
+        if is_holder == Some(true) {
+            return None;
+        }
+        let mut next = lease.clone();
         if is_holder.is_some() {
             next.revoke(own, self.now_ms());
         }

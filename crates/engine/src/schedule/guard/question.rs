@@ -158,7 +158,9 @@ impl Transition<'_> {
 
     /// Notes a person's word that an isolating step has succeeded. It lapses like the answer of its probe.
     pub(crate) fn accept_isolation(&mut self, index: StepIndex, decision: &StepDecision<'_>) {
-        if let Some(region) = self.isolates(index).filter(|_| self.rules.guards_steps()) {
+        if self.rules.guards_steps()
+            && let Some(region) = self.isolates(index)
+        {
             let reason = self.recorded(Reason::NotIsolated(Box::new((region, self.name(index), false))));
             let signoff = Signoff { operator: decision.request.operator.clone(), reason, at: self.at };
             self.state(index).approvals.push(signoff);

@@ -75,8 +75,10 @@ impl Transition<'_> {
 
     /// Pauses a queued run that could begin now, if another run has done its work and nobody was told. True if it did.
     pub(crate) fn ask_about_late_start(&mut self) -> bool {
-        let moved = later_move(self.run, self.plans, self.services, self.run.started.index)
-            .filter(|_| is_real(self.run));
+        if !is_real(self.run) {
+            return false;
+        }
+        let moved = later_move(self.run, self.plans, self.services, self.run.started.index);
         let moved = moved.map(|last| (last.number, format!("{} has changed its service", last.run)));
         let other = moved.or_else(|| {
             self.later_repetition().map(|other| (other.number, format!("{} has ended", other.run)))
@@ -99,7 +101,9 @@ impl Transition<'_> {
             .take_while(is_later)
             .filter(|other| other.number != self.run.number)
             .peekable();
-        later.peek().filter(|_| is_real(self.run))?;
+        if later.peek().is_none() || !is_real(self.run) {
+            return None;
+        }
         let own = work_of(self.run, self.plans, self.rules, |_| false);
         let is_alike = |other: &&RunWork| !other.old_sides.is_empty() || own.shares_plan(other, |_| false);
         // After a failover and its way back, only the way back counts.
@@ -190,7 +194,9 @@ impl State {
     /// Pauses a delayed run whose time has come while another run does its work.
     pub(crate) fn hold_repetition(&mut self, at: Moment, id: &str) {
         let run = &self.runs[id];
-        if let Some(other) = self.run_doing_the_same(run).filter(|_| run.is_due(at.stamp.wall_ms)) {
+        if run.is_due(at.stamp.wall_ms)
+            && let Some(other) = self.run_doing_the_same(run)
+        {
             self.transition(at, id, |transition| {
                 transition.pause(format!("it asks whether to begin: {other} does the same work"))
             });
@@ -217,7 +223,10 @@ impl State {
     /// A recovery since the end of this run with which its undo or its retry would conflict, and the number that confirms
     /// them.
     pub fn later_recovery(&self, run: &Run) -> Option<(String, u64)> {
-        let ended = run.ended.filter(|_| self.rules().guards_steps())?;
+        if !self.rules().guards_steps() {
+            return None;
+        }
+        let ended = run.ended?;
         let own = work_of(run, &self.plans, self.rules(), |_| false);
         let trusts_locks = self.rules().judges_serving() && !can_change_services(run, &self.plans);
         let conflicts = |other: &&RunWork| {

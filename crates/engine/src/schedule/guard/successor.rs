@@ -32,8 +32,9 @@ impl Transition<'_> {
     /// The changes of a step. Its isolation stops the services near it.
     pub(super) fn changes_with_isolation(&self, index: StepIndex) -> Vec<Change> {
         let mut changes = self.service_changes(index);
-        if let Some(region) =
-            self.isolates(index).filter(|_| self.direction(index) == Direction::Do && !self.run.drill)
+        if let Some(region) = self.isolates(index)
+            && self.direction(index) == Direction::Do
+            && !self.run.drill
         {
             let stop =
                 |name: &str| Change { service: name.to_owned(), region: region.clone(), activates: false };
@@ -69,10 +70,10 @@ impl Transition<'_> {
         }
         let others = Vec::from_iter(records.serving(service).filter(|other| !is_stopped(other)));
         if !others.is_empty() {
-            return others
-                .into_iter()
-                .filter(|_| serves == Serves::Yes)
-                .find_map(|other| self.await_check(service, other));
+            if serves != Serves::Yes {
+                return None;
+            }
+            return others.into_iter().find_map(|other| self.await_check(service, other));
         }
         let whole = Intent::of_run(self.run, self.plans, self.rules);
         let mut last =
@@ -215,7 +216,10 @@ impl Transition<'_> {
                 Action::Command(_) | Action::WaitUntil { .. } | Action::WaitStable { .. }
             )
             && scope::is_in_mode(self.run, self.plans, index, self.rules);
-        let region = standing::region(self.run, self.plans, index).filter(|_| is_required)?;
+        if !is_required {
+            return None;
+        }
+        let region = standing::region(self.run, self.plans, index)?;
         (!self.agents.has_live_in(&region) && !self.lost.contains_key(&region)).then_some(region)
     }
 
