@@ -7,24 +7,31 @@ use super::{DONE_ONCE, REPLACED_AND_PUT_BACK, REQUESTED_ONCE};
 use crate::assert_report::AssertReport;
 use crate::bench::{Bench, wait_until};
 use crate::offline::rerun_offline;
-use crate::targets::aws;
+use crate::targets::aws::{self, Aws};
 
+/// The cases share moto, because it is slow to start.
 #[tokio::test(flavor = "multi_thread")]
-async fn clusters_of_rds_are_failed_over_and_promoted() {
+async fn the_templates_work_with_the_real_command() {
     if rerun_offline() {
         return;
     }
     let bench = Bench::start().await;
     let Some(aws) = aws::start(&bench).await else { return };
+    clusters_of_rds_are_failed_over_and_promoted(&bench, &aws).await;
+    instances_are_stopped_and_a_tag_without_instances_fails(&bench, &aws).await;
+    records_and_weights_of_route_53_are_changed_and_changed_back(&bench, &aws).await;
+}
+
+async fn clusters_of_rds_are_failed_over_and_promoted(bench: &Bench, aws: &Aws) {
     let new = "--engine aurora-postgresql --master-username shop --master-user-password made-up-word";
     let source = aws.run(
-        &bench,
+        bench,
         &format!("--region eu-west-1 rds create-db-cluster --db-cluster-identifier orders {new} --query DBCluster.DBClusterArn --output text"),
     );
     for name in ["one", "two"] {
-        aws.run(&bench, &format!("--region eu-west-1 rds create-db-instance --db-cluster-identifier orders --db-instance-identifier {name} --engine aurora-postgresql --db-instance-class db.r5.large"));
+        aws.run(bench, &format!("--region eu-west-1 rds create-db-instance --db-cluster-identifier orders --db-instance-identifier {name} --engine aurora-postgresql --db-instance-class db.r5.large"));
     }
-    aws.run(&bench, &format!("--region eu-central-1 rds create-db-cluster --db-cluster-identifier copy {new} --replication-source-identifier {source}"));
+    aws.run(bench, &format!("--region eu-central-1 rds create-db-cluster --db-cluster-identifier copy {new} --replication-source-identifier {source}"));
     let place =
         [("region", "eu-west-1"), ("kind", "cluster"), ("database", "orders"), ("to", "two"), ("poll", "0")];
     bench
@@ -50,14 +57,8 @@ async fn clusters_of_rds_are_failed_over_and_promoted() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn instances_are_stopped_and_a_tag_without_instances_fails() {
-    if rerun_offline() {
-        return;
-    }
-    let bench = Bench::start().await;
-    let Some(aws) = aws::start(&bench).await else { return };
-    aws.run(&bench, "ec2 run-instances --image-id ami-1 --tag-specifications 'ResourceType=instance,Tags=[{Key=site,Value=east}]'");
+async fn instances_are_stopped_and_a_tag_without_instances_fails(bench: &Bench, aws: &Aws) {
+    aws.run(bench, "ec2 run-instances --image-id ami-1 --tag-specifications 'ResourceType=instance,Tags=[{Key=site,Value=east}]'");
     let off = |tag| {
         bench
             .step("aws-machines-off", &[("region", "eu-west-1"), ("tag", tag)])
@@ -98,15 +99,9 @@ async fn an_instance_that_aws_has_just_failed_over_is_left_where_it_is() {
     assert!(!bench.path("requests").exists(), "nothing was asked for");
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn records_and_weights_of_route_53_are_changed_and_changed_back() {
-    if rerun_offline() {
-        return;
-    }
-    let bench = Bench::start().await;
-    let Some(aws) = aws::start(&bench).await else { return };
+async fn records_and_weights_of_route_53_are_changed_and_changed_back(bench: &Bench, aws: &Aws) {
     let zone = aws.run(
-        &bench,
+        bench,
         "route53 create-hosted-zone --name example.com --caller-reference one --query HostedZone.Id --output text",
     );
     let record = |more: &str, value: &str| {
@@ -121,7 +116,7 @@ async fn records_and_weights_of_route_53_are_changed_and_changed_back() {
     ];
     bench.write("records", &format!(r#"{{"Changes":[{}]}}"#, records.join(",")));
     aws.run(
-        &bench,
+        bench,
         &format!("route53 change-resource-record-sets --hosted-zone-id {zone} --change-batch file://records"),
     );
     let zone = zone.trim_start_matches("/hostedzone/");
@@ -146,7 +141,7 @@ async fn records_and_weights_of_route_53_are_changed_and_changed_back() {
     }
     let list = format!("route53 list-resource-record-sets --hosted-zone-id {zone} --output text --query");
     let shown = "ResourceRecordSets[?Type=='A'].[Name, SetIdentifier, Weight, ResourceRecords[0].Value]";
-    let shown = aws.run(&bench, &format!("{list} \"{shown}\""));
+    let shown = aws.run(bench, &format!("{list} \"{shown}\""));
     let mut shown: Vec<_> = shown.lines().collect();
     shown.sort_unstable();
     let before = [

@@ -3,6 +3,7 @@
 Arguments: the port for commands, and the port for moto. A request has the command's arguments, each ended by NUL.
 """
 import contextlib
+import gc
 import io
 import os
 import sys
@@ -11,6 +12,8 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 os.environ.update(AWS_ACCESS_KEY_ID="nobody", AWS_SECRET_ACCESS_KEY="nothing", AWS_DEFAULT_REGION="eu-west-1")
 os.environ.update(AWS_CONFIG_FILE=os.devnull, AWS_SHARED_CREDENTIALS_FILE=os.devnull)
 os.environ.update(AWS_EC2_METADATA_DISABLED="true", AWS_MAX_ATTEMPTS="1")
+# The models of AWS are millions of objects, which each collection would visit again.
+gc.set_threshold(500_000)
 
 from awscli.clidriver import create_clidriver
 from moto.server import ThreadedMotoServer
