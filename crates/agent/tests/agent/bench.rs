@@ -17,6 +17,9 @@ use crate::leader::{Leader, SHORT_LEASE_MS};
 /// How long a test waits for a condition. It is generous, because no test asserts on durations.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 
+const MIN_POLL_INTERVAL: Duration = Duration::from_millis(2);
+const MAX_POLL_INTERVAL: Duration = Duration::from_millis(50);
+
 /// The environment variable that identifies the processes of a test.
 pub(crate) const MARKER_VARIABLE: &str = "BATON_AGENT_HOME";
 
@@ -285,7 +288,7 @@ pub(crate) async fn wait_for<T>(what: &str, mut poll: impl FnMut() -> Option<T>)
             return found;
         }
         assert!(start.elapsed() < WAIT_TIMEOUT, "waited in vain: {what}");
-        tokio::time::sleep(Duration::from_millis(2)).await;
+        tokio::time::sleep((start.elapsed() / 8).clamp(MIN_POLL_INTERVAL, MAX_POLL_INTERVAL)).await;
     }
 }
 

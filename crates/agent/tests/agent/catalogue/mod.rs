@@ -184,9 +184,9 @@ impl Step {
     fn action(&self, work: &Work) -> action::Action {
         match &work.action {
             Action::Command(command) => self.call(command),
-            // Polls without a pause, where the template waits for seconds.
-            Action::WaitUntil { probe, .. } => self.wait(probe, 10, 0),
-            Action::WaitStable { probe, stable_ms, .. } => self.wait(probe, 10, *stable_ms),
+            // Polls after a short pause, where the template waits for seconds.
+            Action::WaitUntil { probe, .. } => self.wait(probe, 100, 0),
+            Action::WaitStable { probe, stable_ms, .. } => self.wait(probe, 100, *stable_ms),
             other => panic!("no agent does {other:?}"),
         }
     }
