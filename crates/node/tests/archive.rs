@@ -1,16 +1,14 @@
 //! Runs that have ended are kept on disk: every member has them, gives them back when a command names them, and a member
 //! that was away gets them with the snapshot.
 
-mod support;
-
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::os::unix::fs::FileExt;
 
+use crate::support::{ALL, Site};
 use baton_engine::command::{Decision, Mode, Request};
 use baton_engine::run::Status;
 use baton_engine::{Command, Reply};
-use support::{ALL, Site};
 
 const PLAN: &str = "apiVersion: baton/v1
 kind: Plan

@@ -1,13 +1,11 @@
 //! Three coordinators over loopback: what is acknowledged stays, and who lost data never votes.
 
-mod support;
-
 use std::time::Duration;
 
+use crate::support::{ALL, Site, batch, join, size, until, within};
 use baton_engine::Rejection;
 use baton_node::Platform;
 use baton_node::raft::{Cluster, Member, ReadError, WriteError};
-use support::{ALL, Site, batch, join, size, until, within};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_write_is_applied_everywhere_and_answered_with_its_index() {

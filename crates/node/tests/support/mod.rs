@@ -1,5 +1,4 @@
 //! Coordinators in this process, over loopback, for tests of raft.
-#![allow(dead_code, reason = "each test binary uses its own part")]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;

@@ -1,0 +1,4 @@
+//! The tests of this crate share one program, so they are linked once and run side by side.
+
+mod problems;
+mod search;

@@ -1,0 +1,5 @@
+//! The tests of this crate share one program, so they are linked once and run side by side.
+
+mod rules;
+mod sabotage;
+mod schedules;
