@@ -14,7 +14,8 @@ pub(crate) fn rerun_offline() -> bool {
         return true;
     }
     let mut test = in_namespace();
-    test.arg(std::env::current_exe().unwrap()).args(["--exact", std::thread::current().name().unwrap()]);
+    test.arg(std::env::current_exe().unwrap()).arg("--include-ignored");
+    test.args(["--exact", std::thread::current().name().unwrap()]);
     let output = test.env(INSIDE, "1").stderr(Stdio::inherit()).output().unwrap();
     let text = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success() && text.contains(" 1 passed"), "{text}");

@@ -130,6 +130,7 @@ fn random_plan(rng: &mut Rng, place: &str) -> (String, String) {
 }
 
 #[test]
+#[ignore = "part of `scripts/soak processes`"]
 fn no_request_ends_a_coordinator_or_changes_the_leader() {
     let seed = std::env::var("BATON_TEST_SEED").map_or(1, |seed| seed.parse().expect("a number"));
     let (mut rng, mut capped) = (Rng::with_seed(seed), Capped::start());

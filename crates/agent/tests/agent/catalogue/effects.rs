@@ -35,9 +35,10 @@ enum Effect {
 
 /// Makes a test of each target, with its rows.
 macro_rules! effects {
-    ($($target:ident { $($template:literal: $missing:expr, $effect:expr;)* })*) => {
+    ($($(#[$attribute:meta])* $target:ident { $($template:literal: $missing:expr, $effect:expr;)* })*) => {
         const TEMPLATES: &[&str] = &[$($($template,)*)*];
         $(#[tokio::test(flavor = "multi_thread")]
+        $(#[$attribute])*
         async fn $target() {
             check(stringify!($target), &[$(($template, $missing, $effect)),*]).await;
         })*
@@ -45,6 +46,7 @@ macro_rules! effects {
 }
 
 effects! {
+    #[ignore = "part of `scripts/soak processes`"]
     ansible {
         "ansible-playbook": CheckedInPart, Synchronous;
     }
@@ -58,6 +60,7 @@ effects! {
         "haproxy-weight": NotReady, Synchronous;
         "haproxy-shift": NotReady, Late;
     }
+    #[ignore = "part of `scripts/soak processes`"]
     kubernetes {
         "kubernetes-apply": NotReady, Late;
         "kubernetes-scale": NotReady, Late;

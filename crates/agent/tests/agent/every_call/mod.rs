@@ -141,6 +141,7 @@ async fn an_agent_killed_at_any_call_repeats_nothing_and_knows_every_outcome() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "part of `scripts/soak processes`"]
 async fn reports_are_true_when_any_process_is_killed_at_any_call() {
     inject_at_every_call(WRITING_CALLS.map(|call| (call, Fault::KillsAnybody))).await;
 }
