@@ -6,9 +6,10 @@ from collections.abc import Callable, Mapping
 from functools import partial
 
 from failovers import compare, soak, stories, story
-from failovers.pair import SYSTEMS, needs
+from failovers.pair import SYSTEMS
 from failovers.table import render_table
-from lab.launch import K, T, add_flags, find_missing, play_all, positive
+from lab import postgres
+from lab.launch import K, T, add_flags, explain_missing, play_all, positive
 from lab.world import World
 
 
@@ -51,8 +52,9 @@ def parse_arguments() -> argparse.Namespace:
 
 def play(jobs: Mapping[K, Callable[[World], T]], flags: argparse.Namespace, render: Callable[[dict[K, T]], str]) -> dict[K, T]:
     """Prints the results, and exits unless all worlds have one."""
-    if missing := find_missing(need for system in flags.systems for need in needs(system, flags.binary)):
-        sys.exit(f"missing: {', '.join(missing)}; run .ci/install, and name Baton's program with --binary")
+    peers = [] if set(flags.systems) == {"baton"} else ["patroni", "etcd"]
+    if why := explain_missing(postgres.NEEDS + peers, flags.binary if "baton" in flags.systems else None):
+        sys.exit(why)
     results = play_all(jobs, flags)
     print(render(results))
     if failed := len(jobs) - len(results):
@@ -69,11 +71,11 @@ def handle_stories(flags: argparse.Namespace) -> None:
     chosen = [*flags.stories, *map(story.invent, range(flags.seed, flags.seed + flags.random))]
     named = {one.name: one for one in chosen} or story.read_table()
     if flags.list:
-        return print(render_table([[name, one.text()] for name, one in named.items()]))
+        return print(render_table([[name + "!" * one.may_fail, one.text()] for name, one in named.items()]))
     jobs = {(name, system): partial(stories.play, one, system, flags.patience) for name, one in named.items() for system in flags.systems}
     outcomes = play(jobs, flags, stories.render)
-    if wrong := [name for (name, system), one in outcomes.items() if system == "baton" and stories.is_regression(named[name], one)]:
-        sys.exit(f"Baton has failed in: {', '.join(wrong)}")
+    if wrong := [name for (name, system), one in outcomes.items() if system == "baton" and stories.is_failure(named[name], one)]:
+        sys.exit("\n".join(f"FAILED: {name}" for name in wrong))
 
 
 def render_lines(lines: dict[int, str]) -> str:

@@ -8,7 +8,6 @@ from collections.abc import Callable
 from enum import Enum, auto
 from functools import partial
 
-from lab import postgres
 from lab.client import TABLE, Client, Write, any_of, find_late, find_lost
 from lab.cluster import ENDED, Cluster
 from lab.postgres import Postgres, kit_values
@@ -113,7 +112,7 @@ class Baton(Pair):
 
     signs = {
         Moment.FAILING_OVER: [("agent-west", "starts.*shop-move.*check-setup")],
-        Moment.FENCED: [("agent-east", r"succeeded.*shop-move-\d+\Wfence")],
+        Moment.FENCED: [("agent-east", r"succeeded.*shop-move-\d+\Wfence"), ("agent-west", "starts.*shop-move.*finish-replay")],
         Moment.REBUILDING: [("agent-east", r"starts.*shop-rebuild-\d+\Wrebuild")],
     }
 
@@ -157,7 +156,7 @@ class Baton(Pair):
         )
 
     def is_busy(self) -> bool:
-        running = [name for name, status in self.cluster.runs().items() if status == "running"]
+        running = self.cluster.baton("run", "list", "--status=running", "--timeout=5s", "-o", "name", check=False).split()
         return any(step["status"] == "running" for name in running for step in self.cluster.steps(name).values())
 
     def has_paged(self) -> bool:
@@ -213,7 +212,3 @@ SYSTEMS: dict[str, Callable[[World], Pair]] = {
     "patroni": Patroni,
     "patroni-fast": partial(Patroni, ttl=20, loop_wait=1, retry_timeout=3),
 }
-
-
-def needs(system: str, binary: str) -> list[str]:
-    return postgres.NEEDS + ([binary] if system == "baton" else ["patroni", "etcd"])

@@ -24,10 +24,15 @@ class Stage:
     def writers(self) -> list[str]:
         return [side for side, witness in self.pair.witnesses.items() if witness.side(within_s=2)]
 
+    def has_standby(self) -> bool:
+        """There is one primary, and the other server streams from it."""
+        writers = self.writers()
+        return len(writers) == 1 and self.pair.has_standby(writers[0])
+
     def is_redundant(self) -> bool:
         """The client writes to the only primary, and the other server streams unless its host is off."""
         side = self.pair.client.side(within_s=2)
-        return side is not None and self.writers() == [side] and (OTHER[side] in self.world.off or self.pair.has_standby(side))
+        return side is not None and self.writers() == [side] and (OTHER[side] in self.world.off or self.has_standby())
 
     def wait(self, seconds: str) -> None:
         time.sleep(float(seconds))

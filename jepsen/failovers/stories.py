@@ -10,7 +10,7 @@ from failovers.story import Story
 from failovers.table import render_table
 from lab.client import Write
 from lab.system import holds_within
-from lab.world import World
+from lab.world import World, write_file
 
 STEADY_S = 8
 # A shorter gap between two writes is no outage.
@@ -30,7 +30,7 @@ class Outcome(NamedTuple):
     has_paged: bool
     missed: list[str]
 
-    def is_whole(self) -> bool:
+    def has_recovered(self) -> bool:
         return self.writes_again and self.streams_again is not False
 
 
@@ -63,27 +63,31 @@ def play(story: Story, system: str, patience_s: float, world: World) -> Outcome:
     time.sleep(5)
     pair.forget_moments()
     began = time.monotonic()
+    timeline = []
     for verb, *words in story.steps:
         getattr(stage, verb)(*words)
+        timeline.append((time.monotonic(), f"done: {verb} {' '.join(words)}"))
     stage.busy()
     is_redundant, writers = settle(stage, patience_s), stage.writers()
     outcome = Outcome(
         writes_again=pair.client.side(within_s=3) is not None,
-        streams_again=None if world.off & OTHER.keys() else is_redundant,
+        streams_again=None if world.off & OTHER.keys() else is_redundant or stage.has_standby(),
         down_s=max(0, sum(gap for gap in pair.client.gaps(began) if gap > MIN_OUTAGE_S) - stage.idle_s),
         two_writers_s=count_two_writers_s(pair.writes(began)),
         lost_writes=len(pair.client.lost(pair.databases[writers[0]])) if len(writers) == 1 else None,
         has_paged=pair.has_paged(),
         missed=stage.missed,
     )
-    world.keeps_logs = not outcome.is_whole() or outcome.two_writers_s > 0
-    print("ends whole" if outcome.is_whole() else "needs a person")
+    timeline += [(one.acknowledged, f"{one.side} acknowledges {one.row}") for one in pair.writes(began)]
+    write_file("story.log", "".join(f"{at - began:7.2f} {what}\n" for at, what in sorted(timeline)))
+    world.keeps_logs = True
+    print("has recovered" if outcome.has_recovered() else "has not recovered")
     return outcome
 
 
-def is_regression(story: Story, outcome: Outcome) -> bool:
+def is_failure(story: Story, outcome: Outcome) -> bool:
     has_promotion_by_hand = any(step[-1] == "promote" for step in story.steps)
-    return (not outcome.is_whole() and not story.may_need_person) or (outcome.two_writers_s > 0 and not has_promotion_by_hand)
+    return bool(outcome.missed) or not (outcome.has_recovered() or story.may_fail) or (outcome.two_writers_s > 0 and not has_promotion_by_hand)
 
 
 def render(outcomes: dict[tuple[str, str], Outcome]) -> str:

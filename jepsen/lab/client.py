@@ -10,7 +10,7 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from lab.postgres import Postgres
-from lab.system import Failure, wait_for
+from lab.system import PATIENCE_S, Failure, holds_within, wait_for
 from lab.world import ADDRESS, World, entered
 
 TABLE = "SET synchronous_commit = local; CREATE TABLE writes (name text);"
@@ -93,7 +93,8 @@ class Client:
 
     def await_writes(self, count: int = 2) -> None:
         before = len(self.writes)
-        wait_for("the client to write", lambda: len(self.writes) >= before + count, interval_s=0.05)
+        if not holds_within(PATIENCE_S, lambda: len(self.writes) >= before + count, interval_s=0.05):
+            raise Failure(f"the client does not write; its last error: {''.join(self.errors[-1:])}")
 
     def await_rows(self, server: Postgres) -> None:
         newest = self.writes[-1].row

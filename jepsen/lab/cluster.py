@@ -73,10 +73,13 @@ class Cluster:
     def register(self, kind: str, text: str) -> None:
         self.baton("data" if kind == "Dataset" else kind.lower(), "register", "-", text=text)
 
+    def write_kit(self, kit: str, values: Json) -> list[Json]:
+        """Writes the files of a kit to the folder `shop`."""
+        return list(self.json("plan", "new", "--from", kit, "shop", *(f"--param={key}={value}" for key, value in values.items()))["files"])
+
     def register_kit(self, kit: str, values: Json, without: str | None = None) -> None:
-        """Registers the files of a kit under the name `shop`, except those with `without` in their names."""
-        params = [f"--param={key}={value}" for key, value in values.items()]
-        for file in self.json("plan", "new", "--from", kit, "shop", *params)["files"]:
+        """Registers the files of a kit, except those with `without` in their names."""
+        for file in self.write_kit(kit, values):
             if not without or without not in file["file"]:
                 self.baton(*shlex.split(file["register"])[1:])
 
@@ -124,7 +127,8 @@ class Cluster:
 
     def await_step(self, name: str, step: str, *statuses: str) -> Json:
         def find() -> Json:
-            found = self.steps(name)[step]
+            # The steps of a child plan appear when it begins.
+            found = self.steps(name).get(step, {"status": "unknown", "reason": "it is not in the run"})
             if found["status"] not in statuses:
                 raise Failure(f"it is {found['status']}: {found['reason']}")
             return found

@@ -4,6 +4,7 @@ import argparse
 import os
 import pickle
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -14,7 +15,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TypeVar
 
-from lab.system import PROJECT, Failure
+from lab.system import PROJECT, Failure, attempt
 from lab.world import PROGRAMS, ROOT, World, install
 
 K = TypeVar("K")
@@ -29,8 +30,8 @@ INIT = f'mount --make-rshared /; mount -t tmpfs none /run; mount -t tmpfs none /
 
 
 def positive(text: str) -> int:
-    if int(text) < 1:
-        raise ValueError(text)
+    if not text.isdecimal() or int(text) < 1:
+        raise argparse.ArgumentTypeError(f"{text!r} is no whole number above 0")
     return int(text)
 
 
@@ -40,13 +41,14 @@ def add_flags(parser: argparse.ArgumentParser, binary: str) -> None:
     parser.add_argument("--logs", type=os.path.abspath, default=f"{PROJECT}/target/trials", help="for the logs of worlds that fail (default: target/trials)")
 
 
-def find_missing(needs: Iterable[str]) -> list[str]:
-    """A need is a program, the absolute path of a file, or `root`."""
-
-    def is_met(need: str) -> bool:
-        return os.geteuid() == 0 if need == "root" else os.path.isfile(need) if os.path.isabs(need) else bool(shutil.which(need, path=PATH))
-
-    return [need for need in dict.fromkeys(("root", "ip", "nft", "pgrep", *needs)) if not is_met(need)]
+def explain_missing(needs: Iterable[str], binary: str | None) -> str | None:
+    """Why no world can start. A need is a program, or the absolute path of a file."""
+    if os.geteuid():
+        return "only root can create the namespaces of a world"
+    if binary and not (shutil.which(binary) and attempt(binary, "--version").stdout.startswith("baton ")):
+        return f"{binary} is not Baton's program; build that, and name it with --binary"
+    missing = [need for need in dict.fromkeys(("ip", "nft", "pgrep", *needs)) if not os.path.isfile(need) and not shutil.which(need, path=PATH)]
+    return f"missing: {', '.join(missing)}; `.ci/install soak` installs all programs" if missing else None
 
 
 def play_all(jobs: Mapping[K, Callable[[World], T]], flags: argparse.Namespace) -> dict[K, T]:
@@ -58,11 +60,10 @@ def play_all(jobs: Mapping[K, Callable[[World], T]], flags: argparse.Namespace) 
         with suppress(Failure):
             results[key] = play_one(name, jobs[key], flags.binary, flags.logs)
 
-    pool = ThreadPoolExecutor(flags.jobs)
-    try:
+    # The worlds end with this process, so an interrupt needs no handler.
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
+    with ThreadPoolExecutor(flags.jobs) as pool:
         list(pool.map(play, jobs))
-    finally:
-        pool.shutdown(wait=False, cancel_futures=True)
     return {key: results[key] for key in jobs if key in results}
 
 
@@ -73,7 +74,7 @@ def play_one(name: str, job: Callable[[World], T], binary: str, logs: str) -> T:
         pickle.dump((name, job, binary, logs), mailbox)
         mailbox.seek(0)
         command = ["setpriv", "--pdeathsig=KILL", *NAMESPACES, "sh", "-ec", INIT, "world", sys.executable, "-uBm", __name__]
-        with subprocess.Popen(command, env=environment, stdin=mailbox, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace") as world:
+        with subprocess.Popen(command, env=environment, stdin=mailbox, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, errors="replace", process_group=0) as world:
             for line in world.stdout or []:
                 print(f"[{name}] {line}", end="", file=sys.stderr)
         if world.returncode:
@@ -90,8 +91,11 @@ def keep_logs(world: World, logs: str, name: str) -> None:
     for log in ROOT.glob("*.log"):
         shutil.copy(log, folder)
     for explain in world.explanations:
-        with open(folder / "state.txt", "a") as state, suppress(Failure):
-            print(explain(), file=state)
+        with open(folder / "state.txt", "a") as state:
+            try:
+                print(explain(), file=state)
+            except Failure as error:
+                print(error, file=state)
     print(f"the logs are in {folder}")
 
 

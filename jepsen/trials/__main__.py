@@ -6,7 +6,7 @@ import sys
 from contextlib import ExitStack
 from functools import partial
 
-from lab.launch import add_flags, find_missing, play_all
+from lab.launch import add_flags, explain_missing, play_all
 from trials.catalogue import TRIALS, play
 from trials.trial import Suite
 
@@ -40,9 +40,8 @@ def main() -> int:
         rows = {name: str(trial.suite) for name, trial in chosen.items()} | ({} if is_narrowed else OTHERS)
         print(*(f"{suite:23}{name}" for name, suite in rows.items()), sep="\n")
         return 0
-    needs = [flags.binary, *(os.path.expandvars(need) for trial in chosen.values() for need in trial.needs)]
-    if missing := find_missing(needs):
-        print(f"missing: {', '.join(missing)}; `.ci/install soak` installs all programs, and --binary names Baton's", file=sys.stderr)
+    if why := explain_missing((os.path.expandvars(need) for trial in chosen.values() for need in trial.needs), flags.binary):
+        print(why, file=sys.stderr)
         return CANNOT_RUN
     with ExitStack() as rooms:
         for room in {trial.room for trial in chosen.values()}:

@@ -34,11 +34,11 @@ def play(drill: str, has_mistake: bool, shop: Shop) -> None:
     mistake = MISTAKES[drill] if has_mistake else {}
     plan = (FILES / f"drills/{drill}.yaml").read_text()
     if drill == "cut-database":
-        shop.edit_failover(mistake)
+        shop.edit_plan("failover", mistake)
         shop.cluster.baton("trigger", "register", FILES / "drills/database-down.trigger.yaml")
         threading.Thread(target=monitor, args=(shop,), daemon=True).start()
     elif drill == "slow-network":
-        shop.edit_move(mistake)
+        shop.edit_plan("move", mistake)
     else:
         plan = edit(plan, mistake).replace(DATA, str(shop.west.data))
     shop.cluster.register("Plan", plan)

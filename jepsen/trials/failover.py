@@ -10,7 +10,7 @@ from lab.backups import REPOSITORY
 from lab.link import Link
 from lab.system import find_pids, run, send, wait_for
 from lab.world import frozen, mount_disk
-from trials.shop import FILES, NAME, NEEDS, RUN, Shop
+from trials.shop import NAME, NEEDS, RUN, Shop
 from trials.trial import Group, Suite
 
 SYNCHRONOUS = "synchronous_standby_names='west'"
@@ -58,10 +58,10 @@ def override_loss(shop: Shop) -> None:
 @group.trial()
 def leader_dies_before_promotion_dns_and_backup(shop: Shop) -> None:
     cluster = shop.cluster
-    shop.edit_move({'rto: 15m, rpo: "1m"': "rto: 15m, rpo: 2s"})
+    shop.edit_plan("move", {'rto: 15m, rpo: "1m"': "rto: 15m, rpo: 2s"})
     shop.lose_database(unsent=26)
     with frozen(shop.west.process("checkpointer")):
-        with frozen(*find_pids("--parent", shop.balancers["west"].master.pid)):
+        with frozen(*shop.world.pids("west", "haproxy")):
             shop.fail_over()
             cluster.await_step(RUN, "database/accept-loss", "awaiting_approval")
             cluster.replace_leader()
@@ -126,7 +126,7 @@ def answer_of_the_name_server_is_lost(shop: Shop) -> None:
 
 @group.trial()
 def promotion_takes_longer_than_its_wait(shop: Shop) -> None:
-    shop.edit_move({"uses: postgres-promote\n      with: *standby": 'uses: postgres-promote\n      with: {host: "${params.to-host}", wait: 1}'})
+    shop.edit_plan("move", {"uses: postgres-promote\n      with: *standby": 'uses: postgres-promote\n      with: {host: "${params.to-host}", wait: 1}'})
     with blocked_promotion(shop):
         shop.cluster.await_step(RUN, "database/promote", "in_doubt")
     wait_for("the promotion", lambda: not shop.west.is_standby())
@@ -139,7 +139,7 @@ def promotion_takes_longer_than_its_wait(shop: Shop) -> None:
 def somebody_else_moves_the_name(shop: Shop) -> None:
     """No retry overwrites the manual change."""
     shop.lose_database()
-    with frozen(*find_pids("--parent", shop.balancers["west"].master.pid)):
+    with frozen(*shop.world.pids("west", "haproxy")):
         shop.fail_over()
         shop.cluster.await_step(RUN, "open-new", "running")
         shop.names.point(NAME, "10.0.9.9")
@@ -154,8 +154,7 @@ def somebody_else_moves_the_name(shop: Shop) -> None:
 @group.trial()
 def old_balancer_does_not_answer(shop: Shop) -> None:
     shop.lose_database()
-    shop.balancers["east"].master.terminate()
-    shop.balancers["east"].master.wait()
+    shop.world.kill("haproxy", "east")
     shop.fail_over()
     shop.require_failover()
     step = shop.cluster.steps(RUN)["close-old"]
@@ -165,7 +164,7 @@ def old_balancer_does_not_answer(shop: Shop) -> None:
 @group.trial()
 def archive_is_full(shop: Shop) -> None:
     """Clients are served all the same. Once there is room, only the backup is repeated."""
-    shop.edit_failover({"uses: pgbackrest-backup": "uses: pgbackrest-backup\n      retry: {attempts: 2, backoff: 500ms}"})
+    shop.edit_plan("failover", {"uses: pgbackrest-backup": "uses: pgbackrest-backup\n      retry: {attempts: 2, backoff: 500ms}"})
     aside = REPOSITORY.rename(REPOSITORY.with_name("aside"))
     run("cp", "-aT", aside, mount_disk(REPOSITORY, "128m"))
     run("dd", "if=/dev/zero", f"of={REPOSITORY}/ballast", "bs=64k", check=False)
@@ -210,7 +209,7 @@ def shop_goes_back(how: str, shop: Shop) -> None:
     assert shop.east.is_standby()
     shop.require_sole_primary(shop.west, changes=1)
     shop.cluster.await_ready("shop-move")
-    shop.cluster.finish(shop.fail_over("--mode", "graceful"))
+    shop.cluster.baton("service", "move", "shop", "--to", "east", "--wait")
     assert shop.require_sole_primary(shop.east, changes=2) == lost
     assert shop.east.sql("SELECT pg_walfile_name(pg_current_wal_lsn())").startswith("00000003")
     for server in (shop.east, shop.west):
@@ -233,7 +232,7 @@ def drill_touches_nothing_of_production(shop: Shop) -> None:
 
 @group.trial({}, SYNCHRONOUS)
 def no_loss_is_believed_with_proof(shop: Shop) -> None:
-    shop.edit_move(NO_LOSS)
+    shop.edit_plan("move", NO_LOSS)
     shop.east.kill()
     shop.fail_over()
     assert not shop.require_failover()
@@ -242,7 +241,7 @@ def no_loss_is_believed_with_proof(shop: Shop) -> None:
 @group.trial({}, SYNCHRONOUS)
 def no_loss_is_not_believed_without_proof(shop: Shop) -> None:
     """Commits have waited for the standby, but not the last ones."""
-    shop.edit_move(NO_LOSS)
+    shop.edit_plan("move", NO_LOSS)
     shop.east.set("synchronous_standby_names", "")
     wait_for("Baton to see the change", lambda: not shop.cluster.copy("shop")["sync"])
     shop.lose_database()
@@ -254,19 +253,56 @@ def no_loss_is_not_believed_without_proof(shop: Shop) -> None:
 
 @group.trial()
 def region_is_lost_with_the_leader(shop: Shop) -> None:
-    shop.cluster.baton("trigger", "register", FILES / "east-lost.trigger.yaml")
     shop.cluster.lead_from("east")
     shop.world.power_off("east")
     shop.cluster.await_step(RUN, "power-off", "succeeded")
     shop.require_failover()
-    assert shop.cluster.show(RUN)["operator"] == "trigger east-lost"
+    assert shop.cluster.show(RUN)["operator"] == "trigger shop-east-lost"
 
 
 @group.trial(suite=Suite.TEST)
 def silent_region_is_turned_off_before_the_promotion(shop: Shop) -> None:
     """Its database goes on taking writes."""
-    shop.cluster.baton("trigger", "register", FILES / "east-lost.trigger.yaml")
     shop.world.freeze("east", "coordinator", "agent")
     shop.cluster.await_step(RUN, "power-off", "succeeded")
     shop.require_failover()
     assert not shop.world.pids("east")
+
+
+@group.trial()
+def silent_region_stays_on_without_a_standby(shop: Shop) -> None:
+    shop.west.kill()
+    shop.world.freeze("east", "coordinator", "agent")
+    wait_for("the end of the run", lambda: shop.cluster.show(RUN)["status"] == "failed")
+    shop.require_sole_primary(shop.east, changes=0)
+    assert not shop.client.errors
+
+
+@group.trial()
+def silent_region_stays_on_while_the_standby_is_behind(shop: Shop) -> None:
+    shop.edit_plan("failover", {"rpo: 1m": "rpo: 2s"})
+    with frozen(shop.east.process("walsender")):
+        shop.client.await_writes(40)
+        shop.world.freeze("east", "coordinator", "agent")
+        shop.cluster.await_step(RUN, "foresee-loss", "awaiting_approval")
+        shop.require_sole_primary(shop.east, changes=0)
+    assert not shop.client.errors
+
+
+@group.trial()
+def refused_move_interrupts_no_client(shop: Shop) -> None:
+    shop.west.kill()
+    shop.fail_over("--mode", "graceful")
+    shop.cluster.await_step(RUN, "check-standby", "failed")
+    shop.require_sole_primary(shop.east, changes=0)
+    assert not shop.client.errors
+
+
+@group.trial()
+def second_region_is_lost_after_a_move(shop: Shop) -> None:
+    shop.cluster.baton("service", "move", "shop", "--to", "west", "--wait")
+    shop.require_failover()
+    shop.cluster.await_ready("shop-move")
+    shop.world.power_off("west")
+    shop.cluster.await_step("shop-failover-2", "backup", "succeeded")
+    shop.require_sole_primary(shop.east, changes=2)

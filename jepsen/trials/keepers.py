@@ -170,6 +170,7 @@ def a_frozen_keeper_leaves_no_second_writer(pair: Pair) -> None:
     assert is_reset(blocked)
     pair.world.thaw("east")
     assert is_reset(idle)
+    wait_for("a promotion that outlasts a restart", lambda: "replicaof" not in (ROOT / "west.conf").read_text())
 
 
 def a_mistyped_port_opens_nothing(pair: Pair) -> None:

@@ -8,7 +8,7 @@ from lab.client import TABLE, Client
 from lab.cluster import Cluster
 from lab.postgres import BIN, Postgres
 from lab.servers import Knot, request, start_alerting, start_etcd, start_patroni
-from lab.system import EXAMPLES, Json, wait_for
+from lab.system import EXAMPLES, Json, run, wait_for
 from lab.world import ADDRESS, World, install
 from trials.trial import Group
 
@@ -71,6 +71,7 @@ def moves(shop: Shop) -> None:
     world.power_off("east")
     cluster.retry("run", "show", "shop-db-move-3")
     shop.follow("shop-db-move-3", "west")
+    run("switch-port", "east", "is-down")
     world.power_on("east")
     for role in ("coordinator", "agent", "etcd", "patroni"):
         world.spawn(role, "east")

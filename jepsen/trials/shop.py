@@ -7,12 +7,12 @@ from lab.backups import Backups
 from lab.client import TABLE, Client, Write, any_of, find_late, span_s
 from lab.cluster import Cluster
 from lab.postgres import Postgres, kit_values
-from lab.servers import Haproxy, Knot
-from lab.system import EXAMPLES, Json, edit
-from lab.world import ROOT, World, frozen, install, mount_disk
+from lab.servers import Knot
+from lab.system import EXAMPLES, Json, edit, run
+from lab.world import ROOT, World, frozen, inside, install, mount_disk, write_file
 
 FILES = EXAMPLES / "postgres"
-NEEDS = [*postgres.NEEDS, "pgbackrest", "haproxy", "knotd", "kdig", "knsupdate"]
+NEEDS = [*postgres.NEEDS, "pgbackrest", "haproxy", "knotd", "kdig", "knsupdate", "socat"]
 NAME = "db.shop.test"
 # The first failover.
 RUN = "shop-failover-1"
@@ -32,25 +32,27 @@ class Shop:
         self.west.copy(self.east.login("west"), self.backups["west"].settings)
         self.backups["east"].begin()
         self.names = Knot(world, "north", f"db 5 A {self.east.host}", ["shop.test"])
-        balancer = "listen shop\n bind :5000\n server database {}:5432 check inter 200ms\nglobal\n stats socket 127.0.0.1:9999 level admin"
-        self.balancers = {server.region: Haproxy(world, server.region, balancer.format(server.host)) for server in (self.east, self.west)}
+        balancer = (FILES / "haproxy.cfg").read_text()
+        for server in (self.east, self.west):
+            world.spawn("haproxy", server.region, "haproxy", "-db", "-f", write_file(f"{server.region}.cfg", edit(balancer, {self.east.host: server.host})))
         self.cluster = Cluster(world, config=SHORT_LEASES, agent_flags=FAULTS)
         # On a busy machine, the newest measurement can be old.
-        self.cluster.register_kit("postgres", kit_values(self.east, self.west) | {"rpo": "1m"} | (values or {}), without="trigger")
-        self.edit_failover({})
+        self.cluster.write_kit("postgres", kit_values(self.east, self.west) | {"rpo": "1m"} | (values or {}))
+        # The regions share one file system.
+        changes = {"/etc/pgbackrest.conf": f'"{ROOT}/pgbackrest-${{params.to}}.conf"', "rpo: 30s": "rpo: 1m"}
+        write_file("shop/failover.yaml", edit((FILES / "failover.yaml").read_text(), changes))
+        run("sh", "-c", "sed -i 's/shop-move/shop-failover/' shop/service.yaml shop/*.trigger.yaml; sed -i 's/start: ask/start: run/' shop/*-lost.trigger.yaml")
+        self.cluster.baton("apply", "shop")
+        self.cluster.baton("trigger", "disable", "shop-down", "--reason", "the trials start that failover themselves")
         self.client = Client(world, f"host={NAME} port=5000")
         self.witnesses = [Client(world, any_of(server), server.region) for server in (self.east, self.west)]
         self.client.await_writes(10)
         self.cluster.await_ready("shop-move")
         self.moved_at = 0.0
 
-    def edit_failover(self, changes: dict[str, str]) -> None:
-        # The regions share one file system.
-        config = {"/etc/pgbackrest.conf": f'"{ROOT}/pgbackrest-${{params.to}}.conf"'}
-        self.cluster.register("Plan", edit((FILES / "failover.yaml").read_text(), config | changes))
-
-    def edit_move(self, changes: dict[str, str]) -> None:
-        self.cluster.register("Plan", edit((ROOT / "shop/move.yaml").read_text(), changes))
+    def edit_plan(self, name: str, changes: dict[str, str]) -> None:
+        """Registers a new version of `move` or `failover`."""
+        self.cluster.register("Plan", edit((ROOT / f"shop/{name}.yaml").read_text(), changes))
 
     def lose_database(self, unsent: int = 5) -> None:
         """The primary dies, and the standby lacks that many of the client's last writes."""
@@ -64,11 +66,12 @@ class Shop:
     def require_sole_primary(self, server: Postgres, changes: int) -> list[Write]:
         """Checks the clients' writes since the last call, and the zone. Returns the writes that are lost."""
         self.client.await_writes(5)
-        assert self.client.writes[-1].side == server.region and self.names.look_up(NAME) == server.host
+        assert self.names.look_up(NAME) == server.host, f"the name points to {self.names.look_up(NAME)}"
+        assert self.client.writes[-1].side == server.region, f"the client still writes to {self.client.writes[-1].side}"
         old = "east" if server is self.west else "west"
         writes = [one for client in (self.client, *self.witnesses) for one in client.writes if one.acknowledged > self.moved_at]
         assert not find_late(writes, old), find_late(writes, old)
-        assert self.names.count_changes("shop.test") == changes
+        assert self.names.count_changes("shop.test") == changes, f"the zone has changed {self.names.count_changes('shop.test')} times"
         self.moved_at = time.monotonic()
         return self.client.lost(server)
 
@@ -80,8 +83,11 @@ class Shop:
         lost = self.require_sole_primary(self.west, changes)
         assert [file.name for file in self.west.data.glob("pg_wal/*.history")] == ["00000002.history"]
         assert [one.get("annotation") for one in self.backups["west"].list()] == [None, {"run-id": RUN}]
-        announced_ms = self.cluster.show(RUN)["promotions"][0]["loss_if_writing_ms"]
-        assert span_s(lost) * 1000 <= announced_ms, (lost, announced_ms)
+        (promotion,) = self.cluster.show(RUN)["promotions"]
+        announced_ms = promotion["loss_if_writing_ms"]
+        assert announced_ms is not None and span_s(lost) * 1000 <= announced_ms, (lost, announced_ms)
+        if self.cluster.steps(RUN)["close-old"]["status"] == "succeeded":
+            assert "MAINT" in run(*inside("east"), "socat", "-", "TCP:127.0.0.1:9999", text="show stat\n"), "the old balancer is open"
         shown = self.cluster.show(RUN)
         recovery = shown["recovery"]
         assert recovery["over"] and recovery["stop"] == "move-dns" and recovery["elapsed_ms"] < shown["elapsed_ms"], shown

@@ -1,6 +1,9 @@
-# Does the work around the kit's move: it closes the old balancer, turns a silent region off, moves the name, and makes a backup.
+# Does the work around the kit's move: it turns a silent region off, switches the balancers, moves the name, and makes a backup.
 #
-#   baton run start shop-failover --mode graceful --wait
+#   baton service move shop --to REGION --wait
+#
+# accept B111: the child plan promotes, and moves the home of the dataset
+# accept B104: the child plan takes the lock of the service for the whole run
 apiVersion: baton/v1
 kind: Plan
 metadata:
@@ -9,7 +12,8 @@ metadata:
   description: Move the database and its clients to the other region.
 spec:
   pattern: warm-standby
-  objectives: {rto: 15m}
+  objectives: {rto: 15m, rpo: 30s}
+  data: [shop]
   # The backup is no part of the outage.
   clock: {stop: move-dns}
   params:
@@ -25,15 +29,20 @@ spec:
   defaults: {region: "${params.to}"}
   onFailure: pause
   steps:
-    - name: close-old
-      description: Clients that still have the old address get no connection. The region may be gone.
-      region: ${params.from}
-      optional: true
-      uses: haproxy-maint
-      with: &balancer {socket: "127.0.0.1:9999", server: shop/database}
+    - name: check-standby
+      description: The primary may still serve. Nothing is turned off unless the standby can take over.
+      onFailure: stop
+      uses: postgres-check-standby
+      with: &database {host: "${params.to-host}"}
+    - name: foresee-loss
+      needs: [check-standby]
+      when: &silent params.from in run.silent
+      gate: data.shop[params.to].loss_ms <= objectives.rpo * 1000.0
+      timeout: 4h
     - name: power-off
       description: Nobody in the old region answers, but its database may still take writes.
-      when: params.from in run.silent
+      needs: [foresee-loss]
+      when: *silent
       isolates: {region: "${params.from}", scope: machines}
       idempotent: true
       command: [power-switch, "${params.from}", "off"]
@@ -42,9 +51,16 @@ spec:
       estimate: 1s
       undo: {noop: {}}
     - name: database
-      needs: [close-old, power-off]
+      needs: [power-off]
       plan: {name: shop-move, params: {from: "${params.from}", to: "${params.to}"}}
       estimate: 10s
+    - name: close-old
+      description: Clients that still have the old address get no connection. The region may be gone.
+      needs: [database]
+      region: ${params.from}
+      optional: true
+      uses: haproxy-maint
+      with: &balancer {socket: "127.0.0.1:9999", server: shop/database}
     - name: open-new
       needs: [database]
       uses: haproxy-ready
@@ -57,11 +73,12 @@ spec:
       needs: [balancer-up]
       uses: dns-shift
       with: {server: "${params.name-server}", zone: shop.test, name: db.shop.test, from: "${params.from-host}", to: "${params.to-host}"}
+    # accept B204: a checkpoint changes no data
     - name: checkpoint
       description: A backup is refused until the control file has the new timeline.
       needs: [database]
       uses: postgres-checkpoint
-      with: {host: "${params.to-host}"}
+      with: *database
     - name: backup
       needs: [checkpoint, move-dns]
       elsewhere: false

@@ -10,6 +10,7 @@ spec:
       region: north
       modes: [drill]
       lasts: 10m
+      estimate: 1s
       command: [orders, keep-placing]
     - name: cut
       description: Nothing reaches the database in east. The cut ends when the failover starts.
@@ -19,6 +20,7 @@ spec:
       uses: fault-cut
       with: {to: 10.0.0.0/16, port: "5432"}
     - name: moved
+      estimate: 10s
       needs: [cut]
       region: north
       modes: [drill]
@@ -28,6 +30,7 @@ spec:
         every: 1s
         stableFor: 2s
     - name: lost-orders
+      estimate: 1s
       description: The failover may lose less than two seconds of orders.
       needs: [load, moved]
       region: north

@@ -10,6 +10,7 @@ spec:
       region: north
       modes: [drill]
       lasts: 10m
+      estimate: 1s
       command: [orders, keep-placing]
     - name: full
       needs: [load]
@@ -18,6 +19,7 @@ spec:
       uses: fault-disk-full
       with: {path: /var/lib/postgresql/15/main}
     - name: exhausted
+      estimate: 10s
       description: The standby needs room for a new table, and stops.
       needs: [full]
       region: east
@@ -43,6 +45,7 @@ spec:
       uses: postgres-wait-streaming
       with: {host: 10.0.1.5, standby: west}
     - name: lost-orders
+      estimate: 1s
       description: The primary has every acknowledged order.
       needs: [load, follows]
       region: north

@@ -10,6 +10,7 @@ spec:
       region: north
       modes: [drill]
       lasts: 10m
+      estimate: 1s
       command: [orders, keep-placing]
     - name: slow
       description: WAL from east arrives in west a second late.
@@ -23,11 +24,13 @@ spec:
       needs: [slow]
       wait: 3s
     - name: rehearsal
+      estimate: 10s
       description: In a drill, the kit's move waits until the standby has caught up, and promotes a throwaway copy of it.
       needs: [slow, lag]
       modes: [drill]
       plan: shop-move
     - name: lost-orders
+      estimate: 1s
       description: The primary has every acknowledged order.
       needs: [load, rehearsal]
       region: north
