@@ -35,6 +35,8 @@ class Story(NamedTuple):
 
 
 def parse_steps(text: str) -> list[list[str]]:
+    if "," in text:
+        raise ValueError("separate the steps with semicolons, and their words with spaces")
     steps = [["wait", *words] if words[0][0].isdigit() else words for words in map(str.split, text.split(";")) if words]
     if not steps:
         raise ValueError("a story needs at least one step")

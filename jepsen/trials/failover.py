@@ -61,13 +61,14 @@ def leader_dies_before_promotion_dns_and_backup(shop: Shop) -> None:
     shop.edit_plan("move", {'rto: 15m, rpo: "1m"': "rto: 15m, rpo: 2s"})
     shop.lose_database(unsent=26)
     with frozen(shop.west.process("checkpointer")):
+        shop.fail_over()
+        cluster.await_step(RUN, "database/accept-loss", "awaiting_approval")
+        cluster.replace_leader()
         with frozen(*shop.world.pids("west", "haproxy")):
-            shop.fail_over()
-            cluster.await_step(RUN, "database/accept-loss", "awaiting_approval")
-            cluster.replace_leader()
             override_loss(shop)
-            cluster.await_step(RUN, "open-new", "running")
+            cluster.await_step(RUN, "database", "succeeded")
             cluster.replace_leader()
+            assert cluster.steps(RUN)["move-dns"]["status"] == "waiting"
         cluster.await_step(RUN, "move-dns", "succeeded")
         cluster.await_step(RUN, "checkpoint", "running")
         cluster.replace_leader()
@@ -138,10 +139,7 @@ def promotion_takes_longer_than_its_wait(shop: Shop) -> None:
 @group.trial()
 def somebody_else_moves_the_name(shop: Shop) -> None:
     """No retry overwrites the manual change."""
-    shop.lose_database()
-    with frozen(*shop.world.pids("west", "haproxy")):
-        shop.fail_over()
-        shop.cluster.await_step(RUN, "open-new", "running")
+    with blocked_promotion(shop):
         shop.names.point(NAME, "10.0.9.9")
     refused = shop.cluster.await_step(RUN, "move-dns", "failed")
     assert len(refused["attempts"]) > 1 and f"{NAME} is 10.0.9.9, where {shop.east.host} was expected; nothing was changed" in str(refused), refused
@@ -270,32 +268,36 @@ def silent_region_is_turned_off_before_the_promotion(shop: Shop) -> None:
 
 
 @group.trial()
-def silent_region_stays_on_without_a_standby(shop: Shop) -> None:
+def silent_region_stays_on_while_the_standby_is_behind_or_dead(shop: Shop) -> None:
+    shop.edit_plan("failover", {"rpo: 1m": "rpo: 17s"})
+    with frozen(shop.east.process("walsender")):
+        shop.client.await_writes(40)
+        shop.world.freeze("east", "coordinator", "agent")
+        shop.cluster.await_step(RUN, "foresee-loss", "awaiting_approval")
     shop.west.kill()
-    shop.world.freeze("east", "coordinator", "agent")
+    shop.cluster.baton("run", "override", RUN, "foresee-loss", "--reason", "the standby was there when I looked")
+    require_refusal(shop, "check-standby")
+
+
+def require_refusal(shop: Shop, step: str) -> None:
+    shop.cluster.await_step(RUN, step, "failed")
     wait_for("the end of the run", lambda: shop.cluster.show(RUN)["status"] == "failed")
     shop.require_sole_primary(shop.east, changes=0)
     assert not shop.client.errors
 
 
 @group.trial()
-def silent_region_stays_on_while_the_standby_is_behind(shop: Shop) -> None:
-    shop.edit_plan("failover", {"rpo: 1m": "rpo: 2s"})
-    with frozen(shop.east.process("walsender")):
-        shop.client.await_writes(40)
-        shop.world.freeze("east", "coordinator", "agent")
-        shop.cluster.await_step(RUN, "foresee-loss", "awaiting_approval")
-        shop.require_sole_primary(shop.east, changes=0)
-    assert not shop.client.errors
+def silent_region_stays_on_without_a_new_balancer(shop: Shop) -> None:
+    shop.world.kill("haproxy", "west")
+    shop.world.freeze("east", "coordinator", "agent")
+    require_refusal(shop, "open-new")
 
 
 @group.trial()
-def refused_move_interrupts_no_client(shop: Shop) -> None:
+def move_to_a_dead_standby_interrupts_no_client(shop: Shop) -> None:
     shop.west.kill()
     shop.fail_over("--mode", "graceful")
-    shop.cluster.await_step(RUN, "check-standby", "failed")
-    shop.require_sole_primary(shop.east, changes=0)
-    assert not shop.client.errors
+    require_refusal(shop, "check-standby")
 
 
 @group.trial()

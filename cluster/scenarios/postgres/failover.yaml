@@ -29,19 +29,27 @@ spec:
   defaults: {region: "${params.to}"}
   onFailure: pause
   steps:
+    - name: foresee-loss
+      description: The silent region may still serve, and then loses more with every second. An override turns it off.
+      when: &silent params.from in run.silent
+      # The kit counts the loss until the power is off, which adds the time of the silence.
+      gate: data.shop[params.to].loss_ms <= (objectives.rpo - 15.0) * 1000.0
+      timeout: 4h
+    # The gate can wait for hours, so the checks follow it. Nothing is stopped unless the new region can take over.
     - name: check-standby
-      description: The primary may still serve. Nothing is turned off unless the standby can take over.
+      needs: [foresee-loss]
       onFailure: stop
       uses: postgres-check-standby
       with: &database {host: "${params.to-host}"}
-    - name: foresee-loss
-      needs: [check-standby]
-      when: &silent params.from in run.silent
-      gate: data.shop[params.to].loss_ms <= objectives.rpo * 1000.0
-      timeout: 4h
+    - name: open-new
+      description: No client comes until the name has moved.
+      needs: [foresee-loss]
+      onFailure: stop
+      uses: haproxy-ready
+      with: &balancer {socket: "127.0.0.1:9999", server: shop/database}
     - name: power-off
       description: Nobody in the old region answers, but its database may still take writes.
-      needs: [foresee-loss]
+      needs: [check-standby, open-new]
       when: *silent
       isolates: {region: "${params.from}", scope: machines}
       idempotent: true
@@ -60,13 +68,9 @@ spec:
       region: ${params.from}
       optional: true
       uses: haproxy-maint
-      with: &balancer {socket: "127.0.0.1:9999", server: shop/database}
-    - name: open-new
-      needs: [database]
-      uses: haproxy-ready
       with: *balancer
     - name: balancer-up
-      needs: [open-new]
+      needs: [database]
       uses: haproxy-wait-up
       with: *balancer
     - name: move-dns
