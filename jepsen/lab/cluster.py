@@ -5,14 +5,14 @@ import shlex
 from collections.abc import Sequence
 from typing import Any
 
-from lab.system import Failure, Json, run, wait_for
+from lab.system import Failure, Json, find_pids, run, wait_for
 from lab.world import ADDRESS, REGIONS, ROOT, World, inside, write_file
 
 ENDED = {"succeeded", "failed", "undone", "canceled"}
 
 
-def document(kind: str, name: str, **spec: object) -> str:
-    return json.dumps({"apiVersion": "baton/v1", "kind": kind, "metadata": {"name": name}, "spec": spec})
+def find_processes(subcommand: str) -> list[int]:
+    return find_pids("--full", f"^[^ ]+ {subcommand}( |$)")
 
 
 class Cluster:
@@ -31,10 +31,11 @@ class Cluster:
         self.servers = ",".join(addresses.values())
         self.command = ["env", f"BATON_SERVERS={self.servers}", *[f"BATON_CERTS={ROOT}/certs/admin"] * is_secured, "baton"]
         peers = ",".join(f"{number}={address}" for number, address in addresses.items())
+        config_file = write_file("coordinator.toml", config)
         if is_secured:
             run("baton", "cert", "init", "--dir", "certs", "--peers", peers)
         for number, (role, region) in self.members.items():
-            flags = f"--id {number} --region {region} --listen {addresses[number]} --peers {peers} --distance {distance} --config {write_file('coordinator.toml', config)}"
+            flags = f"--id {number} --region {region} --listen {addresses[number]} --peers {peers} --distance {distance} --config {config_file}"
             world.spawn(role, region, "baton", "server", *flags.split(), *["--certs", f"certs/{number}"] * is_secured, "--data-dir", f"{role}-{region}")
         world.explanations.append(self.explain)
         self.leader()
@@ -68,7 +69,7 @@ class Cluster:
         return wait_for(f"baton {' '.join(map(str, words))}", lambda: [self.baton(*words)])[0]
 
     def apply(self, kind: str, name: str, **spec: object) -> None:
-        self.register(kind, document(kind, name, **spec))
+        self.register(kind, json.dumps({"apiVersion": "baton/v1", "kind": kind, "metadata": {"name": name}, "spec": spec}))
 
     def register(self, kind: str, text: str) -> None:
         self.baton("data" if kind == "Dataset" else kind.lower(), "register", "-", text=text)
@@ -125,15 +126,15 @@ class Cluster:
     def steps(self, name: str) -> dict[str, Json]:
         return {step["step"]: step for step in self.show(name)["steps"]}
 
-    def await_step(self, name: str, step: str, *statuses: str) -> Json:
+    def await_step(self, name: str, step: str, status: str) -> Json:
         def find() -> Json:
             # The steps of a child plan appear when it begins.
             found = self.steps(name).get(step, {"status": "unknown", "reason": "it is not in the run"})
-            if found["status"] not in statuses:
+            if found["status"] != status:
                 raise Failure(f"it is {found['status']}: {found['reason']}")
             return found
 
-        return wait_for(f"{step} of {name} to be {' or '.join(statuses)}", find)
+        return wait_for(f"{step} of {name} to be {status}", find)
 
     def finish(self, name: str) -> dict[str, Json]:
         """Waits until a run has succeeded, and returns its steps."""

@@ -38,7 +38,7 @@ def positive(text: str) -> int:
 def add_flags(parser: argparse.ArgumentParser, binary: str) -> None:
     parser.add_argument("--binary", type=os.path.abspath, default=f"{PROJECT}/{binary}", help=f"Baton's program (default: {binary})")
     parser.add_argument("--jobs", type=positive, default=1, help="how many worlds run at once")
-    parser.add_argument("--logs", type=os.path.abspath, default=f"{PROJECT}/target/trials", help="for the logs of worlds that fail (default: target/trials)")
+    parser.add_argument("--logs", type=os.path.abspath, default=f"{PROJECT}/target/trials", help="for the logs of stories, and of worlds that fail (default: target/trials)")
 
 
 def explain_missing(needs: Iterable[str], binary: str | None) -> str | None:

@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from functools import partial
 
 from lab.backups import REPOSITORY
+from lab.cluster import find_processes
 from lab.link import Link
 from lab.system import find_pids, run, send, wait_for
 from lab.world import frozen, mount_disk
@@ -104,7 +105,7 @@ def agent_dies_in_the_promotion(with_its_steps: bool, shop: Shop) -> None:
     with blocked_promotion(shop):
         shop.world.kill("agent", "west")
         if with_its_steps:
-            send(set(shop.world.pids("west")) & set(find_pids("--full", "^[^ ]+ (supervise|act)( |$)")), signal.SIGKILL)
+            send(set(shop.world.pids("west")) & {*find_processes("supervise"), *find_processes("act")}, signal.SIGKILL)
     wait_for("the promotion", lambda: not shop.west.is_standby())
     shop.world.spawn("agent", "west")
     shop.require_failover()
@@ -215,7 +216,7 @@ def shop_goes_back(how: str, shop: Shop) -> None:
 
 
 group.add("old-primary-is-copied-and-the-shop-goes-back", partial(shop_goes_back, "copy"))
-group.add("old-primary-is-rewound-and-the-shop-goes-back", partial(shop_goes_back, "rewind"), {}, "wal_log_hints=on\nwal_keep_size=128MB")
+group.add("old-primary-is-rewound-and-the-shop-goes-back", partial(shop_goes_back, "rewind"), "wal_log_hints=on\nwal_keep_size=128MB")
 
 
 @group.trial()
@@ -228,7 +229,7 @@ def drill_touches_nothing_of_production(shop: Shop) -> None:
     shop.client.await_rows(shop.west)
 
 
-@group.trial({}, SYNCHRONOUS)
+@group.trial(SYNCHRONOUS)
 def no_loss_is_believed_with_proof(shop: Shop) -> None:
     shop.edit_plan("move", NO_LOSS)
     shop.east.kill()
@@ -236,7 +237,7 @@ def no_loss_is_believed_with_proof(shop: Shop) -> None:
     assert not shop.require_failover()
 
 
-@group.trial({}, SYNCHRONOUS)
+@group.trial(SYNCHRONOUS)
 def no_loss_is_not_believed_without_proof(shop: Shop) -> None:
     """Commits have waited for the standby, but not the last ones."""
     shop.edit_plan("move", NO_LOSS)

@@ -10,9 +10,9 @@ import time
 from collections import Counter
 from functools import partial
 
-from lab.cluster import Cluster
+from lab.cluster import Cluster, find_processes
 from lab.servers import Haproxy
-from lab.system import PATIENCE_S, find_pids, run, send, wait_for
+from lab.system import PATIENCE_S, run, send, wait_for
 from lab.world import ADDRESS, ROOT, World, entered, inside, mount_disk, write_file
 from trials.trial import Group
 
@@ -24,10 +24,6 @@ DELAY_S = 0.3
 TOLERANCE_S = 30
 FAULTS = ["cut", "reject", "slow", "load", "disk-full", "kill"]
 VICTIMS = ["leader", "agent", "supervisor", "agent and supervisor", "process", "host"]
-
-
-def find_processes(subcommand: str) -> list[int]:
-    return find_pids("--full", f"^[^ ]+ {subcommand}( |$)")
 
 
 def connect(address: str, port: int, timeout_s: float) -> str:

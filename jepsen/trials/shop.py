@@ -8,7 +8,7 @@ from lab.client import TABLE, Client, Write, any_of, find_late, span_s
 from lab.cluster import Cluster
 from lab.postgres import Postgres, kit_values
 from lab.servers import Knot
-from lab.system import EXAMPLES, Json, edit, run
+from lab.system import EXAMPLES, edit, run
 from lab.world import ROOT, World, frozen, inside, install, mount_disk, write_file
 
 FILES = EXAMPLES / "postgres"
@@ -23,7 +23,7 @@ FAULTS = {"east": "--faults cut", "west": "--faults slow,disk-full"}
 
 
 class Shop:
-    def __init__(self, world: World, values: Json | None = None, settings: str = "") -> None:
+    def __init__(self, world: World, settings: str = "") -> None:
         self.world = world
         install("power-switch", POWER_SWITCH)
         self.east, self.west = Postgres("east"), Postgres("west", folder=mount_disk(ROOT / "disk-west", "400m"))
@@ -37,7 +37,7 @@ class Shop:
             world.spawn("haproxy", server.region, "haproxy", "-db", "-f", write_file(f"{server.region}.cfg", edit(balancer, {self.east.host: server.host})))
         self.cluster = Cluster(world, config=SHORT_LEASES, agent_flags=FAULTS)
         # On a busy machine, the newest measurement can be old.
-        self.cluster.write_kit("postgres", kit_values(self.east, self.west) | {"rpo": "1m"} | (values or {}))
+        self.cluster.write_kit("postgres", kit_values(self.east, self.west) | {"rpo": "1m"})
         # The regions share one file system.
         changes = {"/etc/pgbackrest.conf": f'"{ROOT}/pgbackrest-${{params.to}}.conf"', "rpo: 30s": "rpo: 1m"}
         write_file("shop/failover.yaml", edit((FILES / "failover.yaml").read_text(), changes))
@@ -60,8 +60,8 @@ class Shop:
             self.client.await_writes(unsent)
             self.east.kill()
 
-    def fail_over(self, *words: str) -> str:
-        return self.cluster.start("shop-failover", *words)
+    def fail_over(self, *words: str) -> None:
+        self.cluster.start("shop-failover", *words)
 
     def require_sole_primary(self, server: Postgres, changes: int) -> list[Write]:
         """Checks the clients' writes since the last call, and the zone. Returns the writes that are lost."""
@@ -79,16 +79,15 @@ class Shop:
         """The run has succeeded with one promotion and one backup, and has lost no more than it announced."""
         # `run wait` would also end at a gate that asks until the next measurement.
         self.cluster.await_step(RUN, "backup", "succeeded")
-        self.cluster.finish(RUN)
+        steps, shown = self.cluster.finish(RUN), self.cluster.show(RUN)
         lost = self.require_sole_primary(self.west, changes)
         assert [file.name for file in self.west.data.glob("pg_wal/*.history")] == ["00000002.history"]
         assert [one.get("annotation") for one in self.backups["west"].list()] == [None, {"run-id": RUN}]
-        (promotion,) = self.cluster.show(RUN)["promotions"]
+        (promotion,) = shown["promotions"]
         announced_ms = promotion["loss_if_writing_ms"]
         assert announced_ms is not None and span_s(lost) * 1000 <= announced_ms, (lost, announced_ms)
-        if self.cluster.steps(RUN)["close-old"]["status"] == "succeeded":
+        if steps["close-old"]["status"] == "succeeded":
             assert "MAINT" in run(*inside("east"), "socat", "-", "TCP:127.0.0.1:9999", text="show stat\n"), "the old balancer is open"
-        shown = self.cluster.show(RUN)
         recovery = shown["recovery"]
         assert recovery["over"] and recovery["stop"] == "move-dns" and recovery["elapsed_ms"] < shown["elapsed_ms"], shown
         return lost
