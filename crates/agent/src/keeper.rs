@@ -46,6 +46,9 @@ use crate::data_dir::DataDir;
 const RENEW_INTERVAL: Duration = Duration::from_millis(RENEW_INTERVAL_MS);
 /// News that come together cause one request.
 const MIN_RENEW_INTERVAL: Duration = Duration::from_millis(10);
+const HANDOVER_TIMEOUT: Duration = Duration::from_secs(3);
+/// The time in which a request reaches the leader.
+const CONFIRMATION_TIMEOUT: Duration = Duration::from_millis(300);
 const REPAIR_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The settings of a keeper.
@@ -144,7 +147,25 @@ pub async fn run(config: Config, shutdown: BoxFuture<'_, ()>) -> anyhow::Result<
         served = peer::serve(Arc::clone(&shared), listener) => served.context("cannot answer the other keepers"),
         () = renew(&shared, &config) => Ok(()),
         () = repair(&shared) => Ok(()),
-        () = shutdown => Ok(()),
+        () = async { shutdown.await; hand_over(&shared).await } => Ok(()),
+    }
+}
+
+/// A host that shuts down stops its server first. The keeper then stays for a moment, because the other side can take over
+/// at once if it confirms the end of its permit.
+async fn hand_over(shared: &Shared) {
+    let protected = BTreeSet::from_iter(shared.sides().values().flat_map(Side::protected).copied());
+    let unserved = find_unserved(protected).await.unwrap_or_default();
+    let (began, mut has_waited) = (Instant::now(), false);
+    shared.news.notify_one();
+    while began.elapsed() < HANDOVER_TIMEOUT
+        && shared.sides().values().any(|side| side.awaits_successor(&unserved))
+    {
+        has_waited = true;
+        sleep(MIN_RENEW_INTERVAL).await;
+    }
+    if has_waited {
+        sleep(CONFIRMATION_TIMEOUT).await;
     }
 }
 

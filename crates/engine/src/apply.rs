@@ -10,6 +10,7 @@ pub(crate) mod decide;
 pub(crate) mod documents;
 pub(crate) mod drills;
 pub(crate) mod finally;
+pub(crate) mod managed;
 pub(crate) mod note;
 pub(crate) mod plans;
 pub(crate) mod record_forecast;
@@ -120,6 +121,7 @@ impl State {
             }
             Command::RegisterPlan { request, plan, source } => {
                 self.apply_once_for(&team, at, request, &("register", source), |state| {
+                    state.require_unowned(&plan.name)?;
                     let reply = state.register_plan(at, request, plan, source);
                     if state.rules().rechecks_automations()
                         && matches!(reply, Ok(Answer::Registered { unchanged: false, .. }))
@@ -131,6 +133,7 @@ impl State {
             }
             Command::DeletePlan { request, plan, reason: _ } => {
                 self.apply_once_for(&team, at, request, &("delete plan", plan), |state| {
+                    state.require_unowned(plan)?;
                     state.delete_plan(at, plan)
                 })
             }
@@ -298,6 +301,7 @@ impl State {
             }
             Command::CorrectRun { request, run, correction, reason, question } => {
                 self.apply_once_for(&team, at, request, &("correct", run, correction), |state| {
+                    state.require_own_run(run)?;
                     state.correct_run(at, request, run, correction, reason, *question)
                 })
             }
@@ -314,6 +318,17 @@ impl State {
             }
             Command::ObserveLease { service, seen, closed_for_ms } => {
                 self.observe_lease(at, service, seen, *closed_for_ms)
+            }
+            Command::RecordStatus { service, region, asked, answer } => {
+                self.record_status(at, (service, region), *asked, answer)
+            }
+            Command::Steer { service, generation, orders, salt } => {
+                self.steer(at, service, *generation, orders, salt)
+            }
+            Command::Wish { request, service, wish, reason, salt } => {
+                self.apply_once_for(&team, at, request, &("wish", service, wish), |state| {
+                    state.grant_wish(at, request, service, wish, reason, salt)
+                })
             }
             Command::RecordForecast { run, forecast } => self.record_forecast(at, run, forecast),
             Command::RecordReadiness { plan, result } => self.record_readiness(at, plan, result),

@@ -17,6 +17,7 @@ use crate::access::state::AccessChange;
 use crate::data::state::CopyState;
 use crate::log::outcome::{Direction, ProbeAnswer};
 use crate::log::stamp::Stamp;
+use crate::managed;
 use crate::plans::document::ChangeSet;
 use crate::readiness_results::CheckResult;
 use crate::run::forecast::Forecast;
@@ -503,5 +504,40 @@ pub enum Command {
         run: String,
         /// The step's name.
         step: String,
+    },
+    /// The verb `status` has answered on a side of a managed service, or has failed.
+    RecordStatus {
+        /// The service.
+        service: String,
+        /// The side.
+        region: String,
+        /// When the leader asked.
+        asked: Stamp,
+        /// The answer, or why there is none.
+        answer: Result<managed::Status, String>,
+    },
+    /// The pilot has decided about a managed service.
+    Steer {
+        /// The service.
+        service: String,
+        /// The service's generation when the pilot read it.
+        generation: u64,
+        /// What shall happen.
+        orders: Vec<managed::Order>,
+        /// As for `StartRun`.
+        salt: String,
+    },
+    /// A person asks something of a managed service.
+    Wish {
+        /// Who asks.
+        request: Request,
+        /// The service.
+        service: String,
+        /// What shall happen.
+        wish: managed::Wish,
+        /// Why.
+        reason: String,
+        /// As for `StartRun`.
+        salt: String,
     },
 }

@@ -28,6 +28,7 @@ pub(crate) mod guard;
 pub(crate) mod lasting;
 pub(crate) mod leases;
 pub(crate) mod limits;
+pub(crate) mod managed;
 pub(crate) mod measure;
 pub(crate) mod missing_outputs;
 pub(crate) mod moves;

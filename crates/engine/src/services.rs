@@ -6,6 +6,7 @@
 //! | `standing` | what a record counts as now, with isolations and silences, and whether a side serves |
 //! | `outage` | whether no side serves |
 //! | `leases` | the lease of a service, and its meaning for the record |
+//! | `managed` | a managed service with its lease and agents: its roles, and which side can take over |
 //! | `losses` | what a side would lose, and which side loses least |
 //! | `intent` | the changes that steps are expected to make |
 //! | `direction`, `usage` | the values that a run takes from services, and its part of their state |
@@ -17,6 +18,7 @@ pub(crate) mod direction;
 pub(crate) mod intent;
 pub(crate) mod leases;
 pub(crate) mod losses;
+pub(crate) mod managed;
 pub(crate) mod moves;
 pub(crate) mod outage;
 pub(crate) mod selection;
@@ -25,5 +27,6 @@ pub(crate) mod state;
 pub(crate) mod usage;
 pub(crate) mod warning;
 
+pub use managed::{ManagedService, Obstacle};
 pub use state::{ServiceState, Services};
 pub use warning::LimitWarning;

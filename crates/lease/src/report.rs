@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use baton_plan::stored::since_6;
 use serde::{Deserialize, Serialize};
 
-use crate::permit::{KeeperId, Permit};
+use crate::permit::{Grant, KeeperId, Permit};
 
 /// The facts about a keeper that rarely change. The log has them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -42,6 +42,11 @@ impl Status {
     /// Whether clients reach a server.
     pub fn answers_clients(&self) -> bool {
         self.is_open && self.is_listening
+    }
+
+    /// Whether it has a permit by which it closes its side.
+    pub fn has_permit(&self) -> bool {
+        self.permit.as_ref().is_some_and(|permit| permit.grant != Grant::Released)
     }
 
     /// Drops what cluster version 5 cannot store.

@@ -12,6 +12,7 @@ mod handover;
 pub(crate) mod keepers;
 mod measurements;
 mod objectives;
+mod pilot;
 mod preference;
 pub(crate) mod propose;
 pub(crate) mod questions;

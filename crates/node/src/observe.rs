@@ -9,6 +9,7 @@ use baton_engine::State;
 use baton_engine::data::{CopyRef, CopyStatus};
 use baton_engine::forecast::Objective;
 use baton_engine::log::run_status::RunStatus;
+use baton_engine::managed::Health;
 use baton_engine::plans::PlanKind;
 use baton_engine::readiness::{PlanSuccesses, Scenario};
 use baton_engine::step::Status;
@@ -161,10 +162,15 @@ fn sample(labels: Vec<(&'static str, String)>, number: u64) -> Sample {
 
 /// Where services are active. A region in which that is unknown has no sample, so sums count only what is certain.
 fn service_metrics(state: &State) -> Vec<Metric> {
-    let (mut active, mut problems) = (Vec::new(), Vec::new());
+    let (mut active, mut problems, mut health) = (Vec::new(), Vec::new(), Vec::new());
+    let now = state.stamp_at(wall_ms());
     for (name, status) in state.service_names().filter_map(|name| Some((name, state.service_status(name)?))) {
         let service = || ("service", name.to_owned());
-        problems.push(sample(vec![service()], status.problems.len() as u64));
+        let Some(decision) = baton_pilot::decide(state, name, now) else { continue };
+        problems.push(sample(vec![service()], decision.problems.len() as u64));
+        health.extend(Health::ALL.map(|one| {
+            sample(vec![service(), ("health", one.word().to_owned())], u64::from(one == decision.health))
+        }));
         active.extend(status.regions.into_iter().filter_map(|one| {
             Some(sample(vec![service(), ("region", one.region)], u64::from(one.is_active?)))
         }));
@@ -175,6 +181,7 @@ fn service_metrics(state: &State) -> Vec<Metric> {
             "Whether a service is active in a region; absent if unknown",
             active,
         ),
+        Metric::gauges("service_health", "Whether a service has this health", health),
         Metric::gauges("service_problems", "How many problems a service has", problems),
         Metric::gauges(
             "service_lease_timed",

@@ -7,13 +7,6 @@ standby=$(conninfo "$5" "$6") primary=$(conninfo "$7" "$8")
 
 object() { if [ "$mode" = ungraceful ]; then echo "warning: $1" >&2; else refuse "$1"; fi; }
 
-# Describes the first limit on standard input that the standby does not reach.
-low_limit() {
-  LIMITS=$limits awk '
-    BEGIN { for (i = split(ENVIRON["LIMITS"], word); i > 0; i -= 2) own[word[i - 1]] = word[i] }
-    $1 in own && own[$1] + 0 < $2 { print $1 " is " own[$1] " on the standby and " $2 " on the primary; raise it, and restart the standby"; exit }'
-}
-
 check_host() {
   remedy="follow the first lines of the kit's baton-agent.conf"
   as test -O "$data" -a -f "$data/PG_VERSION" || { object "$data is no data directory of the user $(as id -un); correct the path, or $remedy"; return; }

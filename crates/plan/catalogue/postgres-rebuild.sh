@@ -29,16 +29,6 @@ compare_histories() {
   case $state/$own_timeline in *recovery/"$timeline") first=$(log_files | awk '{ print $1 }' | sort -n | tail -n 1) ;; esac
 }
 
-# The files of the log, each after its first byte. A recycled file has another address in its header than in its name.
-log_files() {
-  for file in "$data"/pg_wal/????????????????????????; do
-    name=${file##*/????????}
-    case $name in *[!0-9A-F]*) continue ;; esac
-    start=$((0x${name%????????} * 4294967296 + 0x${name#????????} * segment))
-    [ "$(od -An -tu8 -j8 -N8 "$file" | tr -d ' ')" != "$start" ] || echo "$start ${file##*/}"
-  done
-}
-
 primary_has_log() {
   [ "$(ask "SELECT min(substr(name, 9)) <= :'a' COLLATE \"C\" FROM pg_ls_waldir() WHERE name ~ '^[0-9A-F]{24}\$'" \
     "$(printf %08X%08X $(($1 / 4294967296)) $(($1 % 4294967296 / segment)))")" = t ]

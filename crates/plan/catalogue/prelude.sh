@@ -172,6 +172,23 @@ server_limits() {
     ('max_connections', 'max_locks_per_transaction', 'max_prepared_transactions', 'max_wal_senders', 'max_worker_processes')"
 }
 
+# The files of the log, each after its first byte. A recycled file has another address in its header than in its name.
+log_files() {
+  for file in "$data"/pg_wal/????????????????????????; do
+    name=${file##*/????????}
+    case $name in *[!0-9A-F]*) continue ;; esac
+    start=$((0x${name%????????} * 4294967296 + 0x${name#????????} * segment))
+    [ "$(od -An -tu8 -j8 -N8 "$file" | tr -d ' ')" != "$start" ] || echo "$start ${file##*/}"
+  done
+}
+
+# Describes the first limit on standard input that the standby does not reach.
+low_limit() {
+  LIMITS=$limits awk '
+    BEGIN { for (i = split(ENVIRON["LIMITS"], word); i > 0; i -= 2) own[word[i - 1]] = word[i] }
+    $1 in own && own[$1] + 0 < $2 { print $1 " is " own[$1] " on the standby and " $2 " on the primary; raise it, and restart the standby"; exit }'
+}
+
 server_pid() { head -n 1 "$data/postmaster.pid" 2>/dev/null; }
 
 # Only 3 means that no server runs.

@@ -6,6 +6,7 @@ mod dataset;
 mod file;
 mod foreign_keys;
 mod kinds;
+mod managed;
 mod native;
 mod people;
 mod ready;
@@ -24,6 +25,7 @@ pub(crate) use file::{
     STEP_TEMPLATE, TEMPLATE_SPEC,
 };
 pub(crate) use kinds::{BARRIER, CHILD, FOR_EACH, IN_MODE, ON_FAILURE, VARIANT};
+pub(crate) use managed::{COMMANDS, MANAGED_OBJECTIVES, SIDE, VERB};
 pub(crate) use native::{DNS, FAULT, HAPROXY, HTTP, POSTGRES, SECRET_COMMAND};
 pub(crate) use people::{APPROVAL, MANUAL};
 pub(crate) use ready::{READY_CHECK, READY_SETTINGS};

@@ -19,6 +19,7 @@
 //! | What does the log store, and since which cluster version? | [`plan`], [`automation`], [`stored`], [`since`] |
 //! | Which copy of a dataset does a plan promote, and how often is it measured? | [`dataset`] |
 //! | What is a service, and which defaults does it supply? | [`service`] |
+//! | What is a managed service? Which plans are generated from its verbs? | [`managed`]; `check/automation/managed`, and the folder `drivers` |
 //! | Which labels does a matcher of a trigger accept? | [`matcher`] |
 //! | When does a drill start, in its time zone? | [`schedule`] |
 //! | Which parameters may a run have? | [`params`]; [`rule`] for rules between them, [`open_number`] for numbers that come from them |
@@ -49,6 +50,7 @@ pub mod graph;
 mod keys;
 mod kits;
 mod locate;
+pub mod managed;
 pub mod matcher;
 pub mod native;
 mod nearest;

@@ -7,9 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::automation::about::About;
+use crate::managed::Managed;
 use crate::plan::{Command, Param, ParamKind, Plan};
 use crate::reference::Template;
-use crate::stored::since_5;
+use crate::stored::{since_5, since_6};
 
 /// Something that is active in some of its regions.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -41,12 +42,20 @@ pub struct Service {
     /// The services that must serve before it moves.
     #[serde(default, with = "since_5")]
     pub needs: Vec<String>,
+    /// Its sides and verbs, if Baton keeps it serving. The other fields are derived from them.
+    #[serde(default, with = "since_6")]
+    pub managed: Option<Box<Managed>>,
 }
 
 impl Service {
     /// The plans of `move` and `join`.
     pub fn plans(&self) -> impl Iterator<Item = &String> {
         self.move_plan.iter().chain(&self.join_plan)
+    }
+
+    /// The plans that Baton has generated for it.
+    pub fn generated_plans(&self) -> &[Plan] {
+        self.managed.as_ref().map_or(&[], |managed| &managed.plans)
     }
 }
 

@@ -275,6 +275,9 @@ changes! {
     /// A `down` trigger fires again after a run that has failed without a lasting effect.
     REPEATED_FAILOVERS = 6 => repeats_failovers;
 
+    /// Services can have `sides`, and Baton keeps them serving.
+    MANAGED_SERVICES = 6 => manages_services;
+
     // Cluster version 6: keepers.
 
     /// Keepers report why they cannot close a side or journal a permit, and the lease does not rely on them then.

@@ -131,6 +131,13 @@ impl Side {
         self.setting.0 != Gate::Closed && self.left_ms() != Some(0)
     }
 
+    /// Whether its server is gone, while it holds a permit that another side could take over.
+    pub(super) fn awaits_successor(&self, unserved: &BTreeSet<SocketAddr>) -> bool {
+        self.keeper.permit().is_some_and(|permit| matches!(permit.grant, Grant::Timed(_)))
+            && self.has_newest_log()
+            && !is_served(&self.journal.served, unserved)
+    }
+
     /// Whether a source has answered lately.
     pub(super) fn hears(&self, source: Source) -> bool {
         self.answered_ms[source as usize].is_some_and(|at_ms| now_ms() < at_ms + HEARD_TIMEOUT_MS)

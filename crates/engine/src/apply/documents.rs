@@ -81,6 +81,7 @@ impl State {
         // A new service may take the dataset of a deleted one, and a new plan may replace a deleted recovery.
         require_none(next.prune_automations(at, &changes.deleted))?;
         require_none(next.store_documents(at, request, changes))?;
+        require_none(next.owned_plans_in(changes))?;
         require_none(next.prune_plans(at, &changes.deleted))?;
         require_none(next.unstartable(changes))?;
         if let Some(set) = &changes.set {

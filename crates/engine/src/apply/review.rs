@@ -58,6 +58,10 @@ impl State {
                 }
             }
             let is_concerned = |run: &Run| {
+                if let Some((name, _)) = self.services.task(&run.plan, &run.id) {
+                    return changed.contains(name)
+                        || self.records().needs(name).any(|need| changed.contains(need));
+                }
                 let read = run.services.defaults().keys().map(String::as_str);
                 let mut read = read.chain(run.services.wait().map(Wait::service));
                 match run.services.moving().filter(|_| run.locks.len() == 1) {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use baton_plan::managed::Job;
 use baton_plan::plan::Items;
 use baton_plan::reference::RunField;
 use baton_plan::service::lock_of_service;
@@ -12,6 +13,7 @@ use baton_plan::{Plan, params};
 
 use crate::locks::Owner;
 use crate::log::{Answer, Disturbances, Event, Mode, Moment, Rejection, Reply, Request, RunStatus};
+use crate::managed::Task;
 use crate::plans::kind::PlanKind;
 use crate::plans::size_limits::{MAX_BYTES_BEFORE_LIMITS, check_start};
 use crate::plans::versions::PlanVersion;
@@ -51,6 +53,8 @@ pub(crate) struct Start<'a> {
     pub(crate) follows: BTreeMap<String, String>,
     /// The number of that run.
     pub(crate) follows_number: Option<u64>,
+    /// What it does for a managed service.
+    pub(crate) task: Option<Task>,
 }
 
 impl<'a> Start<'a> {
@@ -79,6 +83,7 @@ impl<'a> Start<'a> {
             not_before_wall_ms: 0,
             follows: BTreeMap::new(),
             follows_number: None,
+            task: None,
         }
     }
 }
@@ -115,7 +120,11 @@ impl State {
             run.salt = start.salt.to_owned();
         }
         run.services = self.service_use(&run, &chosen, start.lost);
-        run.services.set_moving(self.move_state(at, &run));
+        self.require_unmanaged(&run, start)?;
+        let task = start.task.as_ref().zip(Job::of_plan(start.plan));
+        run.services.set_moving(
+            task.map_or_else(|| self.move_state(at, &run), |(task, (name, _))| task.as_move(at, name)),
+        );
         run.services.set_returned_region(start.returned.map(|(_, region)| region.to_owned()));
         self.require_service_work(&run, start.not_before_wall_ms > at.stamp.wall_ms)?;
         run.locks = self.locks_for(&run, start).map_err(Rejection::Invalid)?;
@@ -162,6 +171,9 @@ impl State {
         self.started += 1;
         if start.id.is_none() {
             self.plans.entry(start.plan.to_owned()).or_default().runs = number;
+        }
+        if let Some((task, (name, _))) = task {
+            self.services.change_managed(at, name, None, |record| record.begin_task(&id, task.clone()));
         }
         self.by_start.insert(run.number, id.clone());
         self.runs.insert(id.clone(), Arc::new(run));

@@ -115,6 +115,10 @@ impl Command {
             CorrectRun { request, run, .. } => (CORRECTIONS, PARAMS, Some(request), Run(run), false),
             MoveServices { request, .. } => (MOVES, PARAMS, Some(request), All, false),
             ObserveLease { .. } => (LEASES, SMALL, None, All, false),
+            RecordStatus { .. } | Steer { .. } => (MANAGED_SERVICES, SMALL, None, All, false),
+            Wish { request, service, .. } => {
+                (MANAGED_SERVICES, SMALL, Some(request), Registered(Kind::Service, service), false)
+            }
         };
         Properties { version, max_bytes, request, team, concerns_guard }
     }
@@ -168,6 +172,7 @@ fn kind_version(kind: Kind) -> u32 {
 
 fn automation_version(automation: &Automation) -> u32 {
     match automation {
+        Automation::Service(service) if service.managed.is_some() => MANAGED_SERVICES,
         Automation::Service(service) if service.plans().chain(&service.needs).next().is_some() => MOVES,
         Automation::Notification(one) if one.on.contains(&NotificationEvent::ServicesRecovered) => MOVES,
         Automation::Service(service) if service.lease_ms.is_some() => LEASES,

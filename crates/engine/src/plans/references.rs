@@ -42,7 +42,9 @@ pub(crate) fn of_automation(automation: &Automation) -> Vec<Reference<'_>> {
         Automation::Service(service) => {
             all.extend(service.data.iter().map(|name| required(Kind::Dataset, name)));
             all.extend(service.needs.iter().map(|name| required(Kind::Service, name)));
-            all.extend(service.plans().map(|name| required(Kind::Plan, name)));
+            all.extend(
+                service.plans().filter(|_| service.managed.is_none()).map(|name| required(Kind::Plan, name)),
+            );
         }
         Automation::Trigger(trigger) => {
             all.push(required(Kind::Plan, &trigger.then.plan));

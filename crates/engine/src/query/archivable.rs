@@ -150,6 +150,9 @@ fn run_ids(command: &Command) -> impl Iterator<Item = &str> {
         | Command::RecordServiceCheck { .. }
         | Command::RecordFailedCheck { .. }
         | Command::ObserveLease { .. }
+        | Command::RecordStatus { .. }
+        | Command::Steer { .. }
+        | Command::Wish { .. }
         | Command::MoveServices { .. }
         | Command::SetService { .. }
         | Command::RegisterAutomation { .. }

@@ -1,6 +1,6 @@
 //! Describes the lease of a service, for people, for the leader and for forecasts.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 
 use baton_lease::{Coverage, Fault, Grant, Health, Lease, Observation, Promises, Side, Status};
 use baton_plan::duration::format;
@@ -8,6 +8,7 @@ use baton_plan::plan::LeaseChange;
 
 use crate::command::Command;
 use crate::readiness_results::Problem;
+use crate::services::leases::unprotected_address;
 use crate::services::state::Activity;
 use crate::state::State;
 
@@ -64,7 +65,7 @@ impl State {
     }
 
     /// What is wrong with the keepers of a service.
-    pub(crate) fn lease_problems(&self, name: &str) -> Vec<Problem> {
+    pub fn keeper_problems(&self, name: &str) -> Vec<Problem> {
         let Some(lease) = self.service(name).and_then(|(_, record)| record.lease()) else {
             return Vec::new();
         };
@@ -84,7 +85,9 @@ impl State {
             format!("baton service set {name} {region} {} --reason \"…\"", Activity::of(is_active).word());
         let on_host = format!("on the host in {region}: systemctl status baton-keeper");
         let Some(status) = &lease.seen().keepers[side] else {
-            return Some(Problem::new(format!("the leader hears no keeper of {name} in {region}"), on_host));
+            let first = self.keeper_command(name, region).filter(|_| lease.permit().is_none());
+            let next = first.map_or(on_host, |command| format!("on the host in {region}: {command}"));
+            return Some(Problem::new(format!("the leader hears no keeper of {name} in {region}"), next));
         };
         let (what, next) = if !lease.is_bound(status) {
             let address = &status.keeper.address;
@@ -135,7 +138,7 @@ impl State {
                 ),
                 on_host,
             )
-        } else if self.is_being_moved(name) {
+        } else if self.is_being_moved(name) || self.services.is_managed(name) {
             return None;
         } else if is_active && matches!(health, Health::Closed | Health::Following) {
             (format!("{name} is active in {region}, but has no permit there"), set)
@@ -155,6 +158,11 @@ impl State {
         Some(Problem::new(what, next))
     }
 
+    /// The command that starts the keeper of a side of a managed service.
+    pub fn keeper_command(&self, name: &str, region: &str) -> Option<String> {
+        Some(self.service(name)?.0.managed.as_ref()?.side(region)?.keeper_command(name))
+    }
+
     fn only_rejoins(&self, plan: &str) -> bool {
         let steps = self.newest_version(plan).into_iter().flat_map(|version| &version.plan.steps);
         let mut changes = steps.flat_map(|step| &step.service_changes.0);
@@ -164,16 +172,11 @@ impl State {
 
     /// A `host` and `port` at which a dataset measures the keeper's side, and which the keeper would leave open.
     fn unprotected_address(&self, name: &str, status: &Status) -> Option<String> {
-        self.service(name)?.0.data.iter().find_map(|data| {
-            let params = &self.dataset(data)?.0.copies.get(&status.keeper.region)?.behind.as_ref()?.params;
-            let (host, port) = (params.get("host")?, params.get("port")?.parse::<u16>().ok()?);
-            let covers = |own: &SocketAddr| {
-                own.port() == port
-                    && (own.ip().is_unspecified()
-                        || host.parse::<IpAddr>().ok().is_none_or(|ip| ip == own.ip()))
-            };
-            (!status.protected.iter().any(covers)).then(|| format!("{host}:{port}"))
-        })
+        let region = &status.keeper.region;
+        let of_data = self.service(name)?.0.data.iter().find_map(|data| {
+            unprotected_address(&self.dataset(data)?.0.copies.get(region)?.behind.as_ref()?.params, status)
+        });
+        of_data.or_else(|| self.records().managed(name)?.unprotected_address(region))
     }
 
     /// For a played run: the next news about leases, if keepers answer at once, apart from those in lost regions.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::data::copies::DataLoss;
-use crate::log::{Decision, Moment, MoveRequest, Request, ServiceMove, chain};
+use crate::log::{Decision, Moment, MoveRequest, Request, ServiceMove, Stamp, chain};
 use crate::run::scope;
 use crate::run::state::Run;
 use crate::run::view::calls::Call;
@@ -97,6 +97,26 @@ impl State {
         run.calls().into_iter().filter_map(describe).collect()
     }
 
+    /// What a side of a managed service with data would lose now.
+    pub fn managed_loss(&self, name: &str, region: &str, now_wall_ms: i64) -> Option<DataLoss> {
+        let service =
+            self.managed(name, self.stamp_at(now_wall_ms)).filter(|service| service.file.has_data())?;
+        Some(DataLoss {
+            data: name.to_owned(),
+            copy: region.to_owned(),
+            ms: service.loss_ms(region),
+            objective_ms: service.file.rpo_ms,
+        })
+    }
+
+    /// The cluster time that probably belongs to this wall time, for those who have no clock of a leader.
+    pub fn stamp_at(&self, wall_ms: i64) -> Stamp {
+        Stamp {
+            time_ms: self.stamp.time_ms.saturating_add_signed(wall_ms.saturating_sub(self.stamp.wall_ms)),
+            wall_ms,
+        }
+    }
+
     /// The loss that the run of a move has recorded, or else the one that its copies would have now.
     pub fn move_loss(&self, one: &ServiceMove, run: Option<&Run>, now_wall_ms: i64) -> Vec<DataLoss> {
         let loss = |data: &String| {
@@ -120,6 +140,16 @@ impl State {
                 objective_ms,
             })
         };
+        if self.services.is_managed(&one.service) && run.is_none_or(|run| !run.status.has_ended()) {
+            return Vec::from_iter(
+                one.from
+                    .as_ref()
+                    .and(one.to.as_ref())
+                    .and_then(|to| self.managed_loss(&one.service, to, now_wall_ms)),
+            );
+        } else if self.services.is_managed(&one.service) {
+            return Vec::from_iter(loss(&one.service));
+        }
         self.service(&one.service)
             .into_iter()
             .flat_map(|(service, _)| &service.data)

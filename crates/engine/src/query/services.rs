@@ -9,7 +9,7 @@ use baton_plan::service::{Service, lock_of_service};
 use crate::plans::kind::PlanKind;
 use crate::readiness_results::Problem;
 use crate::run::scope;
-use crate::services::standing::{Records, Regions};
+use crate::services::standing::{Records, Regions, Serves};
 use crate::services::state::{Activity, Doubt, ServiceState, Side};
 use crate::state::State;
 
@@ -52,7 +52,7 @@ impl State {
                 state: activity.word(),
                 is_active: (!matches!(activity, Activity::Unknown(_)))
                     .then_some(*activity == Activity::Active),
-                reason: self.describe_side(region, side),
+                reason: self.describe_side(region, side).filter(|_| record.managed().is_none()),
                 is_silent: facts.is_silent(region) && side.history.health != Health::Serving,
             })
         };
@@ -65,7 +65,7 @@ impl State {
                 Problem { region: Some(region.clone()), ..Problem::new(what, "baton agent list") }
             }));
         }
-        problems.extend(self.lease_problems(name));
+        problems.extend(self.keeper_problems(name));
         problems.extend(self.missing_parts(name));
         let named = |counts: fn(&RegionStatus) -> bool| {
             Vec::from_iter(regions.iter().filter(|one| counts(one)).map(|one| &*one.region))
@@ -89,6 +89,32 @@ impl State {
             problems.push(Problem::new(what, "baton ready"));
         }
         Some(ServiceStatus { regions, problems })
+    }
+
+    /// Whether a side of a service serves by its record and its lease. `None` if Baton cannot tell.
+    pub fn serves(&self, name: &str) -> Option<bool> {
+        let (regions, sides) = (self.regions(), &self.service(name)?.1.sides);
+        let answers = Vec::from_iter(sides.iter().map(|(region, side)| regions.serves(region, side)));
+        let serves = answers.contains(&Serves::Yes);
+        (serves || !answers.contains(&Serves::CannotTell)).then_some(serves)
+    }
+
+    /// Whether a service serves in this region.
+    pub fn serves_in(&self, name: &str, region: &str) -> bool {
+        self.services
+            .side(name, region)
+            .is_some_and(|side| self.regions().serves(region, side) == Serves::Yes)
+    }
+
+    /// Whether the newest move of a service has not ended.
+    pub fn is_moving(&self, name: &str) -> bool {
+        self.services.newest_move(name).is_some_and(|newest| newest.end.is_none())
+    }
+
+    /// When the outage of a service with handwritten plans began, Unix milliseconds.
+    pub fn outage_wall_ms(&self, name: &str) -> Option<i64> {
+        let since_ms = self.service(name)?.1.outage?.since_ms;
+        Some(self.stamp.wall_ms.saturating_sub_unsigned(self.stamp.time_ms.saturating_sub(since_ms)))
     }
 
     /// The plans and the services that the file of a service names, and that are not registered.
@@ -121,6 +147,9 @@ impl State {
 
     /// What people must know when they delete a service.
     pub fn service_deletion_warnings(&self, name: &str) -> Vec<String> {
+        if self.services.is_managed(name) {
+            return Vec::new();
+        }
         let uses =
             |plan: &Plan| plan.services_in_defaults().chain(plan.changed_services()).any(|one| one == name);
         let newest = self.plans.values().filter_map(|history| Some(&history.version(None)?.plan));
@@ -154,7 +183,8 @@ impl State {
             steps.flat_map(|step| &step.service_changes.0).any(|change| change.service == name)
                 && !PlanKind::of(plan).is_internal()
         });
-        changing.map(|(plan, _)| plan.clone()).collect()
+        let generated = self.service(name).into_iter().flat_map(|(service, _)| service.generated_plans());
+        changing.map(|(plan, _)| plan.clone()).chain(generated.map(|plan| plan.name.clone())).collect()
     }
 
     pub(super) fn is_being_moved(&self, name: &str) -> bool {

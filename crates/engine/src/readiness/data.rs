@@ -1,5 +1,7 @@
 //! The datasets of a plan and its child plans. Their copies are measured more often than plans are checked.
 
+use baton_plan::managed::TO;
+
 use crate::data::copies::DataRisk;
 use crate::readiness::scenario::Survey;
 use crate::readiness_results::{ChildWithData, Problem};
@@ -12,11 +14,21 @@ impl Survey {
         self.problems.extend(risk.problems.into_iter().map(|copy| Problem::new(copy.what, copy.next)));
     }
 
+    /// Adds what the pilot finds wrong with the service of a generated plan.
+    pub fn add_problems(&mut self, problems: Vec<Problem>) {
+        self.problems.splice(0..0, problems);
+    }
+
     /// What the plan and these child plans would lose now.
     pub fn data_risk(&self, state: &State, children: &[ChildWithData], now_wall_ms: i64) -> DataRisk {
         let Some(params) = &self.params else { return DataRisk::default() };
         let if_lost = self.if_lost.as_deref();
         let mut risk = state.data_risk(&self.version.plan, params, if_lost, now_wall_ms);
+        risk.losses.extend(
+            params.get(TO).and_then(|to| {
+                state.managed_loss(state.owner_of_plan(&self.scenario.plan)?, to, now_wall_ms)
+            }),
+        );
         for child in children {
             let Some(version) = state.newest_version(&child.plan) else { continue };
             let mut more = state.data_risk(&version.plan, &child.params, if_lost, now_wall_ms);

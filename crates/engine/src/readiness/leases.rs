@@ -14,24 +14,23 @@ impl Survey {
     pub(super) fn check_leases(&mut self, state: &State, voters: &[Voter]) {
         for (name, lease) in state.leases().filter(|(_, lease)| lease.lasts_ms().is_some()) {
             let steps = state.plan_and_children(&self.version.plan).into_iter().flat_map(|plan| &plan.steps);
-            if steps
+            if state.owner_of_plan(&self.scenario.plan) == Some(name) {
+                self.check_voters(name, lease, voters);
+                self.warnings.extend(warnings(state, name, lease));
+            } else if steps
                 .flat_map(|step| step.activity_changes())
                 .any(|change| change.activates && change.service == name)
             {
-                self.problems.extend(state.lease_problems(name));
+                self.problems.extend(state.keeper_problems(name));
                 self.check_permit(state, name, lease, voters);
                 self.warnings.extend(warnings(state, name, lease));
             }
         }
     }
 
-    fn check_permit(&mut self, state: &State, name: &str, lease: &Lease, voters: &[Voter]) {
-        let show = format!("baton service show {name}");
-        let Some((permit, lasts_ms)) = lease.permit().zip(lease.timer_ms()) else {
-            let what =
-                format!("the lease of {name} is not timed, so a person would have to fence a lost side");
-            return self.problems.push(Problem::new(what, show));
-        };
+    /// The primary must keep its lease when the standby's region is lost.
+    fn check_voters(&mut self, name: &str, lease: &Lease, voters: &[Voter]) {
+        let Some((permit, lasts_ms)) = lease.permit().zip(lease.timer_ms()) else { return };
         let standby = &lease.regions()[1 - permit.holder];
         if voters.iter().filter(|voter| voter.region != *standby).count() * 2 <= voters.len() {
             let what = format!(
@@ -48,8 +47,19 @@ impl Survey {
                 format(lasts_ms),
                 format(needed_ms)
             );
-            self.problems.push(Problem::new(what, show.clone()));
+            self.problems.push(Problem::new(what, format!("baton service show {name}")));
         }
+    }
+
+    fn check_permit(&mut self, state: &State, name: &str, lease: &Lease, voters: &[Voter]) {
+        let show = format!("baton service show {name}");
+        let Some((permit, lasts_ms)) = lease.permit().zip(lease.timer_ms()) else {
+            let what =
+                format!("the lease of {name} is not timed, so a person would have to fence a lost side");
+            return self.problems.push(Problem::new(what, show));
+        };
+        let standby = &lease.regions()[1 - permit.holder];
+        self.check_voters(name, lease, voters);
         let datasets = state.service(name).into_iter().flat_map(|(service, _)| &service.data);
         for copy in datasets.filter_map(|data| state.copy(data, standby)) {
             // The second margin is for the election of a new leader, whose promise begins anew.
@@ -73,7 +83,8 @@ fn warnings(state: &State, name: &str, lease: &Lease) -> Vec<Problem> {
         condition.is_some_and(|condition| condition.service == name && condition.event == ServiceEvent::Down)
             && one.trigger().is_some_and(|trigger| trigger.then.start == Start::Run)
     });
-    let of_triggers = (!has_trigger || state.automations.off().is_some()).then(|| {
+    let lacks_trigger = !has_trigger || state.automations.off().is_some();
+    let of_triggers = (lacks_trigger && !state.services.is_managed(name)).then(|| {
         let what = format!(
             "no trigger with `down` would start a run, but {name} stops all the same when it is cut off"
         );

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use baton_plan::Plan;
 use baton_plan::automation::Kind;
+use baton_plan::managed::Job;
 use baton_plan::ready::DEFAULT_INTERVAL_MS;
 
 use crate::apply::services::start::FROM;
@@ -125,6 +126,9 @@ impl State {
     /// of its `move`. Without that key, it is the first plan that can.
     pub fn recovery_of(&self, name: &str, region: &str) -> Option<Scenario> {
         let (service, _) = self.service(name)?;
+        if let Some(managed) = &service.managed {
+            return (managed.sides.len() == 2).then(|| Scenario::regular(&Job::Move.plan(name)));
+        }
         let has_one_side = service.at_most.is_some();
         let plans = service.move_plan.clone().map_or_else(|| self.plans_changing(name), |plan| vec![plan]);
         let labels =

@@ -114,6 +114,7 @@ impl Transition<'_> {
             self.contacts.forget_inherited(&self.run.id);
         }
         self.end_moves(status);
+        self.end_task(status);
         self.run.status = status;
         self.run.ended = Some(self.at);
         if status == RunStatus::Succeeded {

@@ -145,6 +145,9 @@ impl Transition<'_> {
         if !in_doubt || state.idle || state.awaiting_success.is_some() || !state.status.is_open() {
             return;
         }
+        if self.is_managed() {
+            return self.give_up_verb(index);
+        }
         let is_strict = fence::is_strict(self.run, self.plans, index, self.automations, self.rules);
         let verdict = decide(self.work(index), is_strict, state, attempt, self.rules);
         // The machines may be on again since the probe was asked.

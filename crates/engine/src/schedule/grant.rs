@@ -20,6 +20,9 @@ impl<'a> Transition<'a> {
         if !self.is_wanted(index)? {
             return Ok(());
         }
+        if self.is_managed() && !self.obey(index, self.guard(index))? {
+            return Ok(());
+        }
         if let Err(reason) = self.check_step_size(index) {
             self.fail(index, reason);
             return Ok(());

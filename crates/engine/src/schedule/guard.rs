@@ -13,6 +13,7 @@
 //! | `fence` | rule 13: when a manual fence lapses, and which attempts may act late |
 //! | `permit` | rule 14: whether the side that a step activates holds the lease |
 //! | `loss` | rule 16: whether a side would lose more than its dataset's objective |
+//! | `managed` | rule 17, which replaces all others for the runs of a managed service |
 //! | `question` | carries out a verdict, and takes a person's answer |
 //! | `repeated_work` | rule 5: whether another run has done the work |
 //! | `precedence` | rule 6: which runs give way to a recovery, and which of its steps do not wait for them |
@@ -24,6 +25,7 @@ pub(crate) mod fence;
 pub(crate) mod isolation;
 pub(crate) mod limits;
 pub(crate) mod loss;
+pub(crate) mod managed;
 pub(crate) mod permit;
 pub(crate) mod precedence;
 pub(crate) mod process;

@@ -54,9 +54,13 @@ impl Services {
         self.pruned.insert(service.about.name.clone(), service.active.clone());
     }
 
-    /// Takes the record of one service, if the others have it.
+    /// Takes the record of one service, if the others have it. No `status` answers in a copy, so generated plans run unguarded.
     pub(crate) fn copy_from(&mut self, others: &Services, name: &str) {
-        self.by_name.extend(others.by_name.get(name).map(|record| (name.to_owned(), Arc::clone(record))));
+        let Some(mut record) = others.by_name.get(name).cloned() else { return };
+        if record.managed.is_some() {
+            Arc::make_mut(&mut record).managed = None;
+        }
+        self.by_name.insert(name.to_owned(), record);
     }
 
     /// The records as they would be if these changes were undone.
@@ -265,6 +269,7 @@ impl Services {
         self.compare_all_again();
         for record in self.by_name.values_mut().map(Arc::make_mut) {
             record.outage = None;
+            record.managed.iter_mut().for_each(|managed| managed.doubt(at.stamp.time_ms));
             record.lease.iter_mut().for_each(|lease| lease.doubt(first_token));
             for region in Vec::from_iter(record.sides.keys().cloned()) {
                 record.change(at, &region, None, |side| {

@@ -1,6 +1,9 @@
 //! Keeps the lease of a service beside its record. The crate `lease` decides about the permit.
 
-use baton_lease::{Health, Lease, Observation};
+use std::collections::BTreeMap;
+use std::net::{IpAddr, SocketAddr};
+
+use baton_lease::{Health, Lease, Observation, Status};
 use baton_plan::service::{Service, lock_of_service};
 use baton_plan::since::Rules;
 
@@ -8,6 +11,16 @@ use crate::log::{Moment, Rejection};
 use crate::services::changes::SideKey;
 use crate::services::standing::{Records, Serves, is_agent_of};
 use crate::services::state::{Activity, Doubt, ServiceState, Services, Side};
+
+/// The `host` and `port` of these values, if the keeper would leave them open.
+pub(crate) fn unprotected_address(values: &BTreeMap<String, String>, status: &Status) -> Option<String> {
+    let (host, port) = (values.get("host")?, values.get("port")?.parse::<u16>().ok()?);
+    let covers = |own: &SocketAddr| {
+        own.port() == port
+            && (own.ip().is_unspecified() || host.parse::<IpAddr>().ok().is_none_or(|ip| ip == own.ip()))
+    };
+    (!status.protected.iter().any(covers)).then(|| format!("{host}:{port}"))
+}
 
 impl ServiceState {
     /// Its lease, also while that is being removed.
@@ -46,7 +59,11 @@ impl Services {
     pub(crate) fn register_lease(&mut self, at: Moment, service: &Service, token: u64, rules: Rules) {
         let name = &service.about.name;
         let new = || Some(Lease::new(service.regions.clone().try_into().ok()?, service.lease_ms?, token));
-        if let Some(mut lease) = self.by_name[name].lease().cloned().or_else(new) {
+        // The keepers of other sides begin again, with higher numbers.
+        let has_sides = |lease: &&Lease| {
+            service.managed.is_none() || lease.regions().iter().all(|region| service.regions.contains(region))
+        };
+        if let Some(mut lease) = self.by_name[name].lease().filter(has_sides).cloned().or_else(new) {
             let set = if rules.keeps_longer_timer() { Lease::change_terms } else { Lease::set_terms };
             set(&mut lease, service.lease_ms, at.stamp.time_ms);
             self.set_lease(at, name, lease);
@@ -117,6 +134,9 @@ impl Services {
                     (history.health, history.health_since_ms) = (health, at.stamp.time_ms);
                     history.has_own_writes &= !matches!(health, Health::Following | Health::Serving);
                 }
+            }
+            if let Some(managed) = &mut record.managed {
+                managed.note_closing(|region| lease.closed_ms(lease.side_in(region)?), at.stamp);
             }
             record.lease = (!lease.is_over()).then(|| Box::new(lease));
             record.generation += 1;

@@ -24,6 +24,7 @@ pub(crate) enum Serves {
 }
 
 /// The facts about regions on which the count of a service depends.
+#[derive(Clone)]
 pub(crate) struct Regions<'a> {
     pub(crate) lost: &'a LostRegions,
     pub(crate) contacts: &'a Contacts,
@@ -176,7 +177,7 @@ impl<'a> Records<'a> {
 
     /// Since when the check or the lease has denied a side that was active.
     pub(crate) fn down_since_ms(&self, name: &str, region: &str) -> Option<u64> {
-        let side = self.services.side(name, region)?;
+        let side = self.services.side(name, region).filter(|_| !self.services.is_managed(name))?;
         if side.activity == Activity::Active && self.is_lost_without_timer((name, region)) {
             return Some(side.history.health_since_ms);
         }
@@ -211,7 +212,7 @@ impl<'a> Records<'a> {
 
     /// Since when a side that nothing has stopped on its host has had an agent again, if another side serves or is being activated.
     pub(crate) fn returned_since_ms(&self, name: &str, region: &str) -> Option<u64> {
-        let side = self.services.side(name, region)?;
+        let side = self.services.side(name, region).filter(|_| !self.services.is_managed(name))?;
         if side.history.health == Health::Closed {
             return self.rejoinable_since_ms(name, region);
         }

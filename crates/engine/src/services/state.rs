@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::derived::Derived;
 use crate::log::{AgentInstance, Direction, Moment, Stamp};
+use crate::managed::ManagedState;
 use crate::services::moves::NewestMove;
 
 /// The records of all services.
@@ -89,6 +90,9 @@ pub struct ServiceState {
     pub(super) lease: Option<Box<Lease>>,
     #[serde(with = "since_5")]
     pub(super) newest_move: Option<Box<NewestMove>>,
+    /// With it, the activity of the sides only repeats who the writer is.
+    #[serde(with = "since_6")]
+    pub(super) managed: Option<Box<ManagedState>>,
 }
 
 /// A time in which a service is not known to serve as it should.

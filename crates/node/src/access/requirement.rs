@@ -236,7 +236,11 @@ mod tests {
         ),
         (Requirement::AnyRole, true, "Decide"),
         (Requirement::Signal, true, "SendSignal"),
-        (Requirement::Role("operator"), true, "ChangeAutomation StartRun SetService MoveServices CorrectRun"),
+        (
+            Requirement::Role("operator"),
+            true,
+            "ChangeAutomation StartRun SetService SteerService MoveServices CorrectRun",
+        ),
         (
             Requirement::RoleForAll("operator"),
             true,

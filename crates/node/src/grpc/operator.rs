@@ -21,6 +21,7 @@ mod runs;
 mod shared;
 mod tickets;
 mod upgrade;
+mod wishes;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

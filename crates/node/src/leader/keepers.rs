@@ -61,7 +61,11 @@ fn changes(term: &LeaderTerm) -> Vec<Command> {
         let changes = state.leases().filter_map(|(name, _)| {
             let (lease, now_ms) = (state.trusted_lease(name)?, term.clock.now().time_ms);
             let leader = leaders.entry(name.to_owned()).or_insert_with(|| Leader::new(now_ms));
-            let can_take_over = |side: usize| state.can_take_over(name, &lease.regions()[side], wall_ms());
+            let can_take_over = |side: usize| {
+                let region = &lease.regions()[side];
+                baton_pilot::can_take_over(state, name, region, term.clock.now())
+                    .unwrap_or_else(|| state.can_take_over(name, region, wall_ms()))
+            };
             let (mut seen, closed_for_ms) = leader.observe(lease, can_take_over, now_ms);
             // The log would drop them, and the observation would then be new forever.
             if !state.rules().heeds_keeper_problems() {

@@ -181,7 +181,15 @@ pub(crate) async fn check(term: &LeaderTerm, mut scenarios: Vec<Scenario>, fresh
     let Ok((mut surveys, outlooks, cost)) = run_blocking(prepare).await else {
         return Round::default();
     };
-    machine.read(|state| surveys.iter_mut().for_each(|survey| survey.check_data(state, wall_ms())));
+    machine.read(|state| {
+        for survey in &mut surveys {
+            survey.check_data(state, wall_ms());
+            let decision = state
+                .owner_of_plan(&survey.scenario.plan)
+                .and_then(|name| baton_pilot::decide(state, name, term.clock.now()));
+            survey.add_problems(decision.map(|decision| decision.problems).unwrap_or_default());
+        }
+    });
     let queries = surveys.iter().flat_map(Survey::queries);
     answers.refresh(&term.questions, queries, fresh_ms, time_ms).await;
     let mut results = BTreeMap::new();

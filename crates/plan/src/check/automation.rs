@@ -2,6 +2,7 @@
 
 mod dataset;
 mod drill;
+mod managed;
 mod notification;
 mod schedule;
 mod service;
@@ -46,6 +47,9 @@ pub(super) fn read(kind: Kind, top: &Fields<'_>, plan: Option<Plan>) -> Option<A
         Kind::Trigger => trigger::read(spec, about, plan).map(Automation::Trigger),
         Kind::Drill => drill::read(spec, about, plan).map(Automation::Drill),
         Kind::Dataset => dataset::read(spec, about, plan).map(Automation::Dataset),
+        Kind::Service if managed::KEYS.iter().any(|key| spec.node.child_node(key).is_some()) => {
+            managed::read(spec, about).map(Automation::Service)
+        }
         Kind::Service => service::read(spec, about, plan).map(Automation::Service),
         _ => notification::read(spec, about, plan).map(Automation::Notification),
     }

@@ -44,8 +44,7 @@ impl Field<'_> {
             }
         }
         for key in object.keys.iter().filter(|key| key.required && !fields.has(key.name)) {
-            let message = format!("{} has no `{}`", object.name, key.name);
-            self.report(message, format!("add `{}`: {}", key.name, clause(key.doc)));
+            fields.report_missing(key.name);
         }
         Some(fields)
     }
@@ -62,6 +61,11 @@ impl<'a> Fields<'a> {
             (None, None) => format!("remove it; {}", list_keys(self.object, &self.mapping.path)),
         };
         entry.report_at_key(format!("{} has no key `{}`", self.object.name, shortened(name)), help);
+    }
+
+    pub(super) fn report_missing(&self, name: &str) {
+        let doc = self.object.key(name).map(|key| clause(key.doc)).unwrap_or_default();
+        self.report(format!("{} has no `{name}`", self.object.name), format!("add `{name}`: {doc}"));
     }
 
     /// Reports a problem of the mapping as a whole.

@@ -1,7 +1,8 @@
 //! The keys of services.
 
-use super::Shape::{Duration, Exactly, ListOf, Name, Region, Template, Whole};
+use super::Shape::{Duration, Exactly, ListOf, Name, Region, Template, Values, Whole, Word};
 use super::file::API_VERSION;
+use super::managed::{COMMANDS, MANAGED_OBJECTIVES, SIDE};
 use super::native::{DNS_KEY, HAPROXY_KEY, HTTP_KEY, POSTGRES_KEY};
 use super::work::CHECK_COMMAND;
 use super::{METADATA, Object, Shape, key, required};
@@ -21,8 +22,36 @@ pub(crate) static SERVICE_SPEC: Object = Object {
     name: "a service",
     doc: "Where it can be active, and in how many regions.",
     keys: &[
-        required("regions", ListOf(&Region), "The regions in which it can be active, 64 at most."),
-        required(
+        key(
+            "sides",
+            Shape::List(&SIDE),
+            "Its servers, in order of preference. With them, Baton keeps the service serving, and derives `regions`, `active`, `limits`, `move`, `data` and `check`.",
+        ),
+        key("uses", Word(&["postgres"]), "With `sides`: the driver that operates the servers."),
+        key(
+            "commands",
+            Shape::Object(&COMMANDS),
+            "With `sides`: your own commands that operate the servers. Beside `uses`, only `route`.",
+        ),
+        key(
+            "with",
+            Values,
+            "With `sides`: the values of the driver, or of your commands. A service with data needs `port`.",
+        ),
+        key(
+            "failover",
+            Word(&["automatic", "ask"]),
+            "With `sides`: whether Baton moves the service by itself, or proposes each move. Default: ask.",
+        ),
+        key("objectives", Shape::Object(&MANAGED_OBJECTIVES), "With `sides`: how much a failover may lose."),
+        key("beside", Name, "With `sides` and without data: the service in whose region it runs."),
+        key(
+            "every",
+            Duration,
+            "With `sides`: the pause between two calls of `status`, from 1s to 1m. Default: 2s.",
+        ),
+        key("regions", ListOf(&Region), "The regions in which it can be active, 64 at most."),
+        key(
             "active",
             ListOf(&Region),
             "Its home: the regions in which it is active at the first registration, and after `service move --home`.",

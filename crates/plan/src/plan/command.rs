@@ -71,7 +71,7 @@ impl Command {
     }
 
     /// Changes each of these texts.
-    pub(super) fn change_texts(&mut self, change: &dyn Fn(&mut Template)) {
+    pub(crate) fn change_texts(&mut self, change: &dyn Fn(&mut Template)) {
         match self {
             Self::Argv(arguments) => arguments.iter_mut().for_each(change),
             Self::Shell(_) => {}

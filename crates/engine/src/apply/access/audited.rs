@@ -4,6 +4,7 @@ use crate::access::audit::{AuditedCommand, MAX_RECORDS};
 use crate::access::state::{AccessChange, Account};
 use crate::command::Command;
 use crate::log::{AdminAction, AgentChange, Answer, Decision, Moment, Reply};
+use crate::managed::Wish;
 use crate::plans::document::ChangeSet;
 use crate::plans::retention::DAY_MS;
 use crate::run::view::summary::listed;
@@ -106,6 +107,15 @@ fn audited_command(command: &Command) -> Option<AuditedCommand<'_>> {
             let state = if *active { "active" } else { "inactive" };
             (request, "set service", format!("{service} in {region}: {state}"), reason.as_str())
         }
+        Command::Wish { request, service, wish, reason, .. } => {
+            let (what, about) = match wish {
+                Wish::Pause => ("pause service", service.clone()),
+                Wish::Resume => ("resume service", service.clone()),
+                Wish::Discard(region) => ("discard commits", format!("{service} in {region}")),
+                Wish::AcceptLoss(region) => ("accept loss", format!("{service} to {region}")),
+            };
+            (request, what, about, reason.as_str())
+        }
         Command::ChangeAccess { request, change } => {
             let (what, about) = access(change);
             (request, what, about, "")
@@ -146,6 +156,8 @@ fn audited_command(command: &Command) -> Option<AuditedCommand<'_>> {
         | Command::Evaluate { .. }
         | Command::CloseGate { .. }
         | Command::PassGate { .. }
+        | Command::RecordStatus { .. }
+        | Command::Steer { .. }
         | Command::Tick
         | Command::BeginEpoch { .. }
         | Command::Recount { .. }

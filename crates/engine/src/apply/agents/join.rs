@@ -54,6 +54,9 @@ impl State {
         if kind == JoinKind::NewJournal || kind == JoinKind::Returned && has_booted {
             self.services.end_late_stops(|_, late| late.instance.agent == name && late.host == join.host);
         }
+        if has_returned || kind != JoinKind::Returned {
+            self.note_agent_of_sides(at, join, has_booted || kind != JoinKind::Returned);
+        }
         self.note_heard(at, &join.region);
         let (before, held) = self.store_agent(kind, join, at);
         self.agents.turned_away.remove(&name);

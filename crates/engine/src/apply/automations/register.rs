@@ -72,7 +72,7 @@ impl State {
                 None
             }
             Automation::Service(service) => {
-                self.register_service(at, service)?;
+                self.register_service(at, request, service, source)?;
                 None
             }
             Automation::Drill(drill) => {

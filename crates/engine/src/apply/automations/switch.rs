@@ -50,6 +50,11 @@ impl State {
         match kind {
             Kind::Trigger => self.end_watch(at, name),
             Kind::Dataset => self.datasets.delete(name),
+            Kind::Service if self.services.is_managed(name) => {
+                if !self.delete_managed(at, name)? {
+                    return Ok(());
+                }
+            }
             Kind::Service => self.delete_service(name)?,
             Kind::Drill if self.rules().deletes_plans() => {
                 self.mark_deleted(at.stamp.time_ms, &PlanKind::Drill.plan(name));

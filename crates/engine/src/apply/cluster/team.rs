@@ -46,6 +46,9 @@ impl State {
             Automation::Drill(drill) => vec![drill.target.clone()],
             Automation::Notification(notification) => notification.plans.clone(),
             Automation::Dataset(_) => or_name(self.plans_recovering(name)),
+            Automation::Service(service) if service.managed.is_some() => {
+                Vec::from_iter(service.plans().cloned())
+            }
             Automation::Service(_) => or_name(self.plans_changing(name)),
         }
     }

@@ -24,6 +24,9 @@ impl State {
         decision: &Decision,
         reason: &str,
     ) -> Reply {
+        if *decision != (Decision::Cancel { undo: false }) && self.runs.contains_key(run) {
+            self.require_own_run(run)?;
+        }
         match decision {
             Decision::Pause => self.pause_run(at, request, run, reason),
             Decision::Resume => self.resume_run(at, request, run, reason),

@@ -46,7 +46,13 @@ impl State {
 
     /// Deletes plans and step templates. A service that stays must keep its recoveries.
     pub(super) fn prune_plans(&mut self, at: Moment, deleted: &BTreeSet<DocumentId>) -> Vec<Conflict> {
-        let of_kind = |kind| deleted.iter().filter(move |id| id.kind == kind);
+        // A service that has become managed has replaced these.
+        let deleted = Vec::from_iter(
+            deleted
+                .iter()
+                .filter(|id| id.kind != DocumentKind::Plan || self.owner_of_plan(&id.name).is_none()),
+        );
+        let of_kind = |kind| deleted.iter().copied().filter(move |id| id.kind == kind);
         let mut services = BTreeMap::new();
         for id in of_kind(DocumentKind::Plan) {
             let changed =

@@ -17,9 +17,16 @@ use crate::state::State;
 impl State {
     /// The services and datasets whose record these changes would replace by a file that says something else.
     pub(super) fn lost_records(&self, changes: &ChangeSet) -> Vec<Conflict> {
+        let is_managed = |name: &str| {
+            self.services.is_managed(name)
+                || changes.automations().any(|one| matches!(one, Automation::Service(new) if new.about.name == name && new.managed.is_some()))
+        };
         let pruned = changes.deleted.iter().filter_map(|id| {
             let kind = id.kind.automation()?;
             let difference = match kind {
+                // A managed service finds its primary by itself, and measures its own copy.
+                Kind::Service if self.services.is_managed(&id.name) => None,
+                Kind::Dataset if is_managed(self.service_of(&id.name).unwrap_or(&id.name)) => None,
                 Kind::Service => self.difference_of_service(&id.name),
                 Kind::Dataset => self.difference_of_dataset(&id.name),
                 _ => None,
@@ -41,7 +48,9 @@ impl State {
     fn outdated_homes(&self, changes: &ChangeSet) -> Vec<Conflict> {
         let regions = |service: &Service| BTreeSet::from_iter(service.regions.clone());
         let created = Vec::from_iter(changes.automations().filter_map(|automation| match automation {
-            Automation::Service(new) if self.service(&new.about.name).is_none() => Some(new),
+            Automation::Service(new) if new.managed.is_none() && self.service(&new.about.name).is_none() => {
+                Some(new)
+            }
             _ => None,
         }));
         let homes = BTreeSet::from_iter(created.iter().map(|new| (regions(new), &new.active)));

@@ -22,6 +22,9 @@ impl State {
         let Some(attempt) = current else {
             let foreign = granted.is_some_and(|attempt| *attempt.instance != *instance);
             let why = if foreign { "is not this agent's" } else { "was taken back" };
+            if !foreign {
+                self.end_verb(at, key, false);
+            }
             return Err(Rejection::NotCurrent(format!(
                 "attempt {} of step `{}` {why}; it must not begin",
                 key.attempt, key.step
@@ -68,6 +71,7 @@ impl Transition<'_> {
             }
             return Err(Rejection::NotCurrent(format!("step `{}` must not begin: {why}", key.step)));
         }
+        self.note_verb_begun(index);
         let direction = self.direction(index);
         self.record(Event::StepBegun {
             step: key.step.clone(),

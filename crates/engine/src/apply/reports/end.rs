@@ -23,6 +23,7 @@ impl State {
         key: &AttemptKey,
         ending: &AttemptResult,
     ) -> Reply {
+        self.end_verb(at, key, ending.outcome == Some(Outcome::Succeeded));
         if self.store_lost_time_report(at, key, ending) {
             return Ok(Answer::Recorded);
         }

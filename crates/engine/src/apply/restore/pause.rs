@@ -22,7 +22,7 @@ impl Transition<'_> {
     }
 
     pub(super) fn pause_after_restore(&mut self) {
-        if self.rules.pauses_restored_runs() && self.can_move_sides() {
+        if self.rules.pauses_restored_runs() && self.can_move_sides() && !self.is_managed() {
             self.reconciliation.paused.insert(self.run.id.clone());
             // What they waited for may be over, and a paused run does not look at them.
             for (_, index) in self.run.runnable.clone() {

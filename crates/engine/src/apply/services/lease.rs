@@ -28,6 +28,7 @@ impl State {
                 );
             }
         }
+        self.finish_deletion(at, name);
         Ok(Answer::Done)
     }
 }

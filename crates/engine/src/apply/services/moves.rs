@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::automation::Kind;
+use baton_plan::managed::Job;
 use baton_plan::params::is_region;
 
 use crate::apply::services::start::{FROM, TO};
@@ -139,7 +140,10 @@ impl State {
             Some((run, _)) => Err(format!(
                 "{run} moves it in another direction; wait for its end, or run `baton run cancel {run}`"
             )),
-            None => selection.moves(wanted),
+            None => match records.managed(name) {
+                Some(managed) => Ok(vec![self.select_managed_move(&managed, wanted)?]),
+                None => selection.moves(wanted),
+            },
         }
     }
 
@@ -189,7 +193,9 @@ impl State {
                         request.operator, one.plan
                     ));
                 }
-                MoveResult::Run(id) if is_allowed && self.active.contains(id) => {
+                MoveResult::Run(id)
+                    if is_allowed && self.active.contains(id) && !self.services.is_managed(&one.service) =>
+                {
                     let is_gone = one.from.as_ref().is_some_and(|from| self.regions().is_gone(from));
                     if wanted.mode.map_or(is_gone, |mode| mode == Mode::Ungraceful)
                         && self.escalate(at, request, id, None, "the move was requested again").is_ok()
@@ -246,6 +252,18 @@ impl State {
         salt: &str,
     ) -> Result<String, Rejection> {
         let ServiceMove { service, plan, from, to, mode, .. } = one;
+        if let Some(to) =
+            to.as_ref().filter(|_| self.service(service).is_some_and(|(file, _)| file.managed.is_some()))
+        {
+            return self.start_task(
+                at,
+                request,
+                service,
+                self.new_task(at, service, Job::Move, to)?,
+                *mode,
+                salt,
+            );
+        }
         let declared = &self.require_plan(plan)?.plan.params;
         let given = [(FROM, from), (TO, to)]
             .into_iter()

@@ -18,7 +18,7 @@ impl State {
         for name in names {
             let Some(outage) = self.unreported_outage(name) else { continue };
             let moves = self.records().with_needs([name.as_str()]).into_iter();
-            let is_moving = self.services.newest_move(name).is_some_and(|newest| newest.end.is_none());
+            let is_moving = self.is_moving(name);
             let progress_ms = moves
                 .filter(|other| is_moving || other == name)
                 .filter_map(|other| self.last_progress_ms(other))
@@ -46,7 +46,10 @@ impl State {
 
     /// Brings the outage of a service up to date, and tells people when the last one of a lost region has ended.
     fn note_outage_of(&mut self, at: Moment, name: &str) {
-        let Some((service, record)) = self.service(name) else { return };
+        let Some((service, record)) = self.service(name).filter(|(service, _)| service.managed.is_none())
+        else {
+            return;
+        };
         let outage = record.find_outage(&self.regions(), service, at.stamp.time_ms);
         let has_no_side = outage.is_some_and(|outage| outage.kind == OutageKind::NoSide);
         let lost =

@@ -17,7 +17,13 @@ use crate::state::State;
 use crate::triggers::message::NotificationMessage;
 
 impl State {
-    pub(crate) fn register_service(&mut self, at: Moment, service: &Service) -> Result<(), Rejection> {
+    pub(crate) fn register_service(
+        &mut self,
+        at: Moment,
+        request: &Request,
+        service: &Service,
+        source: &str,
+    ) -> Result<(), Rejection> {
         for data in &service.data {
             if let Some(other) = self.service_of(data).filter(|other| *other != service.about.name) {
                 return Err(Rejection::Refused(format!(
@@ -25,10 +31,20 @@ impl State {
                 )));
             }
         }
-        if self.service(&service.about.name).is_none_or(|(old, _)| old != service) {
-            self.records().require_active_regions(service)?;
-            self.records().check_lease_change(&service.about.name, Some(service))?;
+        let name = &service.about.name;
+        let is_new = self.service(name).is_none();
+        if self.service(name).is_none_or(|(old, _)| old != service)
+            || self.records().managed(name).is_some_and(|old| old.is_being_deleted())
+        {
+            if service.managed.is_some() || self.services.is_managed(name) {
+                self.check_managed_file(service)?;
+            } else {
+                self.records().require_active_regions(service)?;
+                self.records().check_lease_change(name, Some(service))?;
+            }
+            self.replace_generated_plans(at, request, name, Some((service, source)));
             self.services.register(service);
+            self.services.register_managed(at, name, service.managed.as_deref(), is_new);
             self.services.register_lease(at, service, self.tokens, self.rules());
         }
         Ok(())
@@ -65,6 +81,9 @@ impl State {
         self.require_side(name, region)?;
         if reason.trim().is_empty() {
             return Err(Rejection::Invalid("a decision needs a reason; give it with `--reason`".into()));
+        }
+        if self.services.is_managed(name) {
+            return self.set_managed_side(at, request, (name, region), is_active);
         }
         if let Some(run) = self.run_acting_on(name, region) {
             return Err(Rejection::Refused(format!(
@@ -171,7 +190,8 @@ impl State {
 
     /// Notes the isolations that have begun or ended. A service that nothing has deactivated may act again afterwards.
     pub(crate) fn follow_service_isolations(&mut self, at: Moment) {
-        let names = self.services.take_uncompared(self.regions().isolation_facts());
+        let mut names = self.services.take_uncompared(self.regions().isolation_facts());
+        names.retain(|name| !self.services.is_managed(name));
         let regions = self.regions();
         let flipped = |(name, record): (&String, &Arc<ServiceState>)| {
             let sides = record

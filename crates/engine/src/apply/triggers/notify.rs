@@ -86,7 +86,7 @@ impl State {
         for id in BTreeSet::clone(&self.touched) {
             let Some(run) = self.runs.get(&id).filter(|run| !run.kind().is_unlisted()) else { continue };
             let mut notices = messages_for_new_events(run, at);
-            if !notices.is_empty() && self.has_failed_again(run) {
+            if !notices.is_empty() && (self.has_failed_again(run) || self.is_repeated_failure(run)) {
                 notices.clear();
             }
             let (drilled, known) = (run.drilled.clone(), run.notified.clone());

@@ -29,6 +29,11 @@ impl Transition<'_> {
                 self.succeed(index, Some(Reason::AlreadyActive));
                 self.follow_services();
             }
+            Verdict::Done(reason) => {
+                self.succeed(index, Some(reason));
+                self.note_verb_done(index);
+            }
+            Verdict::Refuse(reason) => self.fail(index, reason),
             Verdict::Probe(asked) => {
                 self.send_probe(asked);
                 return Err(if asked == index { awaits_own_probe() } else { self.awaits_isolation(asked) });

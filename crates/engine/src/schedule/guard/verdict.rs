@@ -21,6 +21,10 @@ pub(crate) enum Verdict {
     Skip(Reason),
     /// The step's probe shows its effect already, so it succeeds without an attempt.
     Confirmed,
+    /// The step of a managed service has reached its goal without an agent.
+    Done(Reason),
+    /// The step of a managed service fails, and ends its run.
+    Refuse(Reason),
     /// The step waits for an answer of this step's probe: an isolation's, or its own.
     Probe(StepIndex),
     /// The step waits until the process of this step runs again.
@@ -36,6 +40,9 @@ pub(crate) enum Verdict {
 impl Transition<'_> {
     /// Judges a step, or its undo, that is about to begin.
     pub(crate) fn guard(&self, index: StepIndex) -> Verdict {
+        if let Some(verdict) = self.judge_managed(index) {
+            return verdict;
+        }
         let rules: &[fn(&Self, StepIndex) -> Option<Verdict>] =
             if self.rules.judges_serving() && matches!(self.work(index).action, Action::Child(_)) {
                 &[Self::judge_child]

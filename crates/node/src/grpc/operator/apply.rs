@@ -16,6 +16,7 @@ use tokio::sync::Mutex;
 use tonic::Status;
 
 use self::draft::Draft;
+use super::automations::managed_warnings;
 use super::{Handled, OperatorService, without_roles};
 use crate::access::claims::is_reserved;
 use crate::blocking::in_place;
@@ -69,6 +70,9 @@ impl OperatorService {
             let id = document.id();
             self.require_author_of_content(caller, document, &next).map_err(|status| at(&id, status))?;
             let own = match document {
+                Document::Automation(automation) if id.kind == DocumentKind::Service => {
+                    [self.automation_warnings(automation), managed_warnings(&next, &id.name)].concat()
+                }
                 Document::Automation(automation) => self.automation_warnings(automation),
                 Document::Plan(plan) if self.credentials.is_some() => role_warnings(state, plan),
                 _ => Vec::new(),

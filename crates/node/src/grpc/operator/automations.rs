@@ -18,6 +18,7 @@ use baton_identity::invitation::digest_of;
 use baton_plan::Automation;
 use baton_plan::automation::NotificationEvent;
 use baton_plan::automation::{Kind, When};
+use baton_plan::managed::ManagedSide;
 use baton_plan::plan::ParamKind;
 use baton_plan::since;
 use baton_plan::size::MAX_NAME_BYTES;
@@ -98,6 +99,9 @@ impl OperatorService {
         match self.propose(command).await? {
             (revision, Answer::Registered { name, unchanged, .. }) => {
                 warnings.extend(self.cluster.read(|state| disabled_warning(state, &id)).filter(|_| is_new));
+                if found == Kind::Service {
+                    warnings.extend(self.cluster.read(|state| managed_warnings(state, &name)));
+                }
                 Ok(RegisterAutomationResponse { kind, name, unchanged, revision, warnings })
             }
             (_, other) => Err(unexpected(&other)),
@@ -239,6 +243,7 @@ impl OperatorService {
         service
             .plans()
             .filter(|plan| !is_kept(plan))
+            .chain(service.generated_plans().iter().map(|plan| &plan.name))
             .try_for_each(|plan| self.require_role(caller, "author", Some(plan)))
     }
 
@@ -469,4 +474,26 @@ fn check_signal_size(name: &str, source: &str, labels: &BTreeMap<String, String>
         ))),
         _ => Ok(()),
     }
+}
+
+/// What a person must still do for a managed service: start its keepers, name its agents, and delete its earlier files.
+pub(super) fn managed_warnings(state: &State, name: &str) -> Vec<String> {
+    let Some(service) = state.managed(name, state.stamp) else { return Vec::new() };
+    let mut warnings = Vec::new();
+    for side in &service.file.sides {
+        let ManagedSide { region, agent, .. } = side;
+        if service.agent(region).is_none() {
+            warnings.push(format!(
+                "no agent `{agent}` has joined in {region}; `baton agent list` shows the agents"
+            ));
+        }
+        if service.file.has_data() && !service.has_keeper(region) {
+            warnings.push(format!("the host in {region} needs a keeper: {}", side.keeper_command(name)));
+        }
+    }
+    warnings.extend(state.leftovers(name).into_iter().map(|id| {
+        let command = id.kind.automation().map_or("plan", Kind::command);
+        format!("{id} is not needed any more; remove its file, and run `baton {command} delete {}`", id.name)
+    }));
+    warnings
 }

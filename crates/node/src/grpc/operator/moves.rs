@@ -112,7 +112,7 @@ impl OperatorService {
         self.move_list(views, revision)
     }
 
-    fn view_move(&self, one: &ServiceMove) -> Handled<MoveView> {
+    pub(super) fn view_move(&self, one: &ServiceMove) -> Handled<MoveView> {
         let of_run = if let MoveResult::Run(run) = &one.result { self.view_run_as_move(run)? } else { None };
         Ok(of_run.unwrap_or_else(|| self.cluster.read(|state| view::planned(state, one))))
     }
@@ -125,7 +125,11 @@ impl OperatorService {
             .map_err(|error| Status::internal(format!("cannot read run `{run}`: {error}")))
     }
 
-    fn move_list(&self, views: impl Iterator<Item = Handled<MoveView>>, revision: u64) -> Handled<MoveList> {
+    pub(super) fn move_list(
+        &self,
+        views: impl Iterator<Item = Handled<MoveView>>,
+        revision: u64,
+    ) -> Handled<MoveList> {
         let mut moves = views.collect::<Handled<Vec<_>>>()?;
         Ok(self.cluster.read(|state: &State| {
             let (tiers, lost_regions) = (state.service_tiers(), state.gone_regions());

@@ -109,6 +109,8 @@ rpcs! {
         Changes, Role("operator"), handle_change_automation with caller, claims(operator);
     set_service(SetServiceRequest) -> SetServiceResponse:
         Changes, Role("operator"), handle_set_service with caller, claims(operator);
+    steer_service(SteerServiceRequest) -> SteerServiceResponse:
+        Changes, Role("operator"), handle_steer_service with caller, claims(operator);
     correct_run(CorrectRunRequest) -> CorrectRunResponse:
         Changes, Role("operator"), handle_correct_run with caller, claims(operator);
     move_services(MoveServicesRequest) -> MoveList:

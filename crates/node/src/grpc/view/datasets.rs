@@ -6,8 +6,7 @@ use baton_engine::{Stamp, State};
 
 pub(super) fn dataset(state: &State, name: &str, now_wall_ms: i64) -> Option<api::DatasetView> {
     let (dataset, known) = state.dataset(name)?;
-    let elapsed_ms = now_wall_ms.saturating_sub(state.stamp.wall_ms);
-    let now = Stamp { time_ms: state.stamp.time_ms.saturating_add_signed(elapsed_ms), wall_ms: now_wall_ms };
+    let now = state.stamp_at(now_wall_ms);
     let silent_ms = state.lost_since_wall_ms(&known.home);
     let lost_ms = known.copies.values().filter_map(|copy| copy.home_lost_wall_ms(silent_ms)).max();
     Some(api::DatasetView {

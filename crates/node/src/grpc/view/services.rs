@@ -3,7 +3,10 @@
 use baton_api as api;
 use baton_engine::RegionStatus;
 use baton_engine::State;
+use baton_engine::managed::Role;
+use baton_engine::services::ManagedService;
 use baton_lease::Lease;
+use baton_plan::managed::ManagedSide;
 
 use super::readiness::{problem, recoveries};
 use crate::clock::wall_ms;
@@ -11,6 +14,8 @@ use crate::clock::wall_ms;
 pub(crate) fn service(state: &State, name: &str) -> Option<api::ServiceView> {
     let (service, record) = state.service(name)?;
     let status = state.service_status(name)?;
+    let now = state.stamp_at(wall_ms());
+    let (decision, managed) = (baton_pilot::decide(state, name, now)?, state.managed(name, now));
     let (changed_by, changed_at_ms) = record.changed_by.clone().unwrap_or_default();
     let mut recoveries = recoveries(state, name, wall_ms());
     Some(api::ServiceView {
@@ -20,12 +25,34 @@ pub(crate) fn service(state: &State, name: &str) -> Option<api::ServiceView> {
         generation: record.generation,
         changed_by,
         changed_at_ms,
-        problems: status.problems.into_iter().map(problem).collect(),
+        health: decision.health.word().to_owned(),
+        down_since_ms: decision.down_since_wall_ms,
+        needs_person: decision.question.is_some(),
+        sides: managed
+            .iter()
+            .flat_map(|managed| managed.file.sides.iter().map(|one| side(managed, one)))
+            .collect(),
+        problems: decision.problems.into_iter().map(problem).collect(),
         plans: state.plans_changing(name),
         data: service.data.clone(),
         defaults: state.services.defaults(name, None).into_iter().collect(),
         lease: record.lease().zip(state.describe_lease(name)).map(|(own, summary)| lease(own, summary)),
     })
+}
+
+fn side(service: &ManagedService<'_>, side: &ManagedSide) -> api::ManagedSideView {
+    let region = side.region.as_str();
+    let status = service.record.sides.get(region).and_then(|side| side.status.as_ref());
+    api::ManagedSideView {
+        region: region.to_owned(),
+        role: service.role(region).map_or("unknown", Role::word).to_owned(),
+        primary: service.writer() == Some(region),
+        position: status.and_then(|status| status.position),
+        lineage: status.and_then(|status| status.lineage.clone()).unwrap_or_default(),
+        follows: service.follows(region),
+        open: service.file.has_data().then(|| service.is_open(region)),
+        loss_ms: service.loss_ms(region).filter(|_| service.writer() != Some(region)),
+    }
 }
 
 fn region(if_lost: Option<api::PlanReadiness>, status: RegionStatus) -> api::ServiceRegionView {

@@ -6,6 +6,7 @@ use std::ops::RangeInclusive;
 use super::dataset::region;
 use crate::automation::About;
 use crate::check::field::{Field, all_valid};
+use crate::check::fields::Fields;
 use crate::check::lists::is_valid_item;
 use crate::check::nodes::Nodes;
 use crate::check::values::{read_duration, read_integer, read_name};
@@ -18,7 +19,7 @@ use crate::service::{Service, ServiceCheck};
 /// The most regions, datasets or needs of a service.
 const MAX_NAMES: u32 = 64;
 const DEFAULT_INTERVAL_MS: u64 = 10_000;
-const MIN_INTERVAL_MS: u64 = 1000;
+pub(super) const MIN_INTERVAL_MS: u64 = 1000;
 /// A shorter lease would not survive one lost renewal. With a longer one, people would be called before it has run out.
 const LEASE_MS: RangeInclusive<u64> = 3000..=20_000;
 
@@ -26,6 +27,9 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, plan: Option<Plan>) ->
     let fields = spec.fields(&SERVICE_SPEC)?;
     let data = fields.get("data").map_or(Some(Vec::new()), |field| names(field, "dataset", &read_name));
     let check = fields.get("check").and_then(|field| check(field, plan));
+    for key in ["regions", "active"].into_iter().filter(|key| !fields.has(key)) {
+        fields.report_missing(key);
+    }
     let field = fields.get("regions")?;
     let regions = names(field, "region", &region)?;
     if regions.is_empty() {
@@ -54,12 +58,7 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, plan: Option<Plan>) ->
     let lease_ms =
         fields.get("lease").and_then(|field| lease(field, regions.len() == 2 && at_most == Some(1)));
     let [move_plan, join_plan] = ["move", "join"].map(|key| fields.get(key).and_then(read_name));
-    let other = |item: Field<'_>| {
-        let name =
-            Some(read_name(item)?).filter(|name| about.as_ref().is_none_or(|about| about.name != *name));
-        name.or_else(|| item.refuse("a service cannot need itself", "remove its name from the list"))
-    };
-    let needs = fields.get("needs").map_or(Some(Vec::new()), |field| names(field, "service", &other))?;
+    let needs = needs(&fields, about.as_ref().map(|about| about.name.as_str()))?;
     Some(Service {
         about: about?,
         regions,
@@ -72,10 +71,22 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, plan: Option<Plan>) ->
         move_plan,
         join_plan,
         needs,
+        managed: None,
     })
 }
 
-fn lease(field: Field<'_>, is_pair: bool) -> Option<u64> {
+pub(super) fn needs(fields: &Fields<'_>, own: Option<&str>) -> Option<Vec<String>> {
+    fields
+        .get("needs")
+        .map_or(Some(Vec::new()), |field| names(field, "service", &|item| other_service(item, own)))
+}
+
+pub(super) fn other_service(field: Field<'_>, own: Option<&str>) -> Option<String> {
+    let name = Some(read_name(field)?).filter(|name| own != Some(name));
+    name.or_else(|| field.refuse("a service cannot need itself", "remove its name from the list"))
+}
+
+pub(super) fn lease(field: Field<'_>, is_pair: bool) -> Option<u64> {
     if !is_pair {
         field.report_at_key(
             "a lease needs exactly two regions and one writer",

@@ -1,0 +1,6 @@
+//! Applies the commands about managed services.
+
+mod attempts;
+mod files;
+mod orders;
+mod wishes;

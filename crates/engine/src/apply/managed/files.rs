@@ -1,0 +1,215 @@
+//! Registers and deletes managed services. Their plans belong to them, and nothing else may start or change those.
+
+use baton_plan::automation::Kind;
+use baton_plan::managed::{FROM, Job, TO};
+use baton_plan::service::{Service, lock_of_service};
+use baton_plan::{Automation, Plan};
+
+use crate::apply::start::Start;
+use crate::log::{Moment, Rejection, Request};
+use crate::plans::document::{ChangeSet, Conflict, Document, DocumentId, DocumentKind};
+use crate::plans::kind::PlanKind;
+use crate::run::intent::changed_services;
+use crate::run::state::Run;
+use crate::state::State;
+
+fn belongs(plan: &str, service: &str, advice: &str) -> Rejection {
+    Rejection::Refused(format!("plan `{plan}` belongs to the managed service `{service}`; {advice}"))
+}
+
+impl State {
+    /// The managed service for which a plan was generated.
+    pub fn owner_of_plan(&self, plan: &str) -> Option<&str> {
+        self.records().owner_of_plan(plan).map(|service| service.name)
+    }
+
+    /// Refuses to replace or delete a generated plan.
+    pub(crate) fn require_unowned(&self, plan: &str) -> Result<(), Rejection> {
+        self.owner_of_plan(plan)
+            .map_or(Ok(()), |service| Err(belongs(plan, service, "change the file of the service instead")))
+    }
+
+    /// Refuses a run that would change a managed service past its pilot. A drill of its move only checks the sides.
+    pub(crate) fn require_unmanaged(&self, run: &Run, start: &Start<'_>) -> Result<(), Rejection> {
+        if let Some(name) =
+            changed_services(run, &self.plans).into_iter().find(|name| self.services.is_managed(name))
+        {
+            return Err(Rejection::Refused(format!(
+                "plan `{}` would change `{name}`, which Baton manages; move it with `baton service move {name} --to REGION`",
+                run.plan
+            )));
+        }
+        let is_plain_drill = start.drill && start.params.keys().all(|name| name == FROM || name == TO);
+        for plan in run.pins.keys().chain([&run.plan]).filter(|_| start.task.is_none()) {
+            if let Some(name) =
+                self.owner_of_plan(plan).filter(|name| !(is_plain_drill && *plan == Job::Move.plan(name)))
+            {
+                let advice = format!(
+                    "Baton starts it when it is needed, and `baton service move {name} --to REGION` asks for a move"
+                );
+                return Err(belongs(plan, name, &advice));
+            }
+        }
+        Ok(())
+    }
+
+    /// Refuses a decision about a run of a managed service.
+    pub(crate) fn require_own_run(&self, id: &str) -> Result<(), Rejection> {
+        let run = self.run(id)?;
+        self.owner_of_plan(&run.plan).filter(|_| !run.drill).map_or(Ok(()), |name| {
+            Err(belongs(
+                &run.plan,
+                name,
+                &format!(
+                    "its runs can only be canceled, and `baton service show {name}` says what happens next"
+                ),
+            ))
+        })
+    }
+
+    /// The plans of an apply whose names a managed service has afterwards.
+    pub(crate) fn owned_plans_in(&self, changes: &ChangeSet) -> Vec<Conflict> {
+        let stored = changes.stored.iter().filter(|(document, _)| matches!(document, Document::Plan(_)));
+        let plans = stored.map(|(document, _)| document.id()).chain(changes.unchanged.iter().cloned());
+        let conflicts = plans.filter(|id| id.kind == DocumentKind::Plan).filter_map(|id| {
+            Some(Conflict::of(&id, belongs(&id.name, self.owner_of_plan(&id.name)?, "remove this file")))
+        });
+        conflicts.collect()
+    }
+
+    /// Refuses a file that would take a plan of somebody else, remove the primary, or change a service under a run.
+    pub(crate) fn check_managed_file(&self, new: &Service) -> Result<(), Rejection> {
+        let name = &new.about.name;
+        let refuse = |why: String| Err(Rejection::Refused(why));
+        let old = self.service(name).map(|(old, _)| old);
+        let is_own = |plan: &Plan| {
+            self.owner_of_plan(&plan.name).is_some()
+                || plan.changed_services().contains(&**name)
+                || old.is_some_and(|old| old.plans().any(|own| *own == plan.name))
+        };
+        let mut taken = new.generated_plans().iter().filter_map(|plan| self.newest_version(&plan.name));
+        if let Some(other) = taken.find(|other| !is_own(&other.plan)) {
+            let plan = &other.plan.name;
+            return refuse(format!(
+                "the service needs the name `{plan}` for a plan of its own; delete that plan with `baton plan delete {plan}`, or rename the service"
+            ));
+        }
+        let managed = self.records().managed(name);
+        let holder = self.locks.holder(self.rules(), &lock_of_service(name)).map(|lock| &lock.owner.run);
+        let moves = managed
+            .iter()
+            .flat_map(|service| &service.record.tasks)
+            .filter(|(_, task)| task.job == Job::Move || new.managed.is_none());
+        if let Some(run) = holder.or(moves.map(|(run, _)| run).next()) {
+            return refuse(format!(
+                "{run} is changing service `{name}`; wait for its end with `baton run wait {run}`"
+            ));
+        }
+        let Some(service) = managed else {
+            return self
+                .records()
+                .require_active_regions(new)
+                .and_then(|()| self.records().check_lease_change(name, Some(new)));
+        };
+        if let Some(writer) =
+            service.writer().filter(|writer| !new.regions.iter().any(|region| region == writer))
+        {
+            return refuse(format!(
+                "the primary of `{name}` is in {writer}, so that side cannot be removed; move the service first"
+            ));
+        }
+        match service.lease {
+            _ if new.managed.as_ref().is_some_and(|new| new.has_data() != service.file.has_data()) => {
+                refuse(format!(
+                    "a service cannot gain or lose `promote`; delete it with `baton service delete {name}`, and apply the file again"
+                ))
+            }
+            Some(_) if new.managed.is_none() => self.records().check_lease_change(name, Some(new)),
+            // Until the new keeper is heard, only the old one would renew a timed permit.
+            Some(lease)
+                if lease.timer_ms().is_some()
+                    && lease.regions().iter().any(|region| !new.regions.contains(region)) =>
+            {
+                refuse(format!(
+                    "the lease of `{name}` depends on the side that would be removed; run `baton service pause {name}` first"
+                ))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Replaces the generated plans of a service. A plan that a file has replaced meanwhile stays.
+    pub(crate) fn replace_generated_plans(
+        &mut self,
+        at: Moment,
+        request: &Request,
+        name: &str,
+        new: Option<(&Service, &str)>,
+    ) {
+        let kept = new.map_or(&[][..], |(service, _)| service.generated_plans());
+        let old = self.service(name).map_or(&[][..], |(old, _)| old.generated_plans());
+        let is_registered =
+            |plan: &&Plan| self.newest_version(&plan.name).is_some_and(|newest| newest.plan == **plan);
+        let gone =
+            old.iter().filter(is_registered).filter(|plan| kept.iter().all(|own| own.name != plan.name));
+        for plan in Vec::from_iter(gone.map(|plan| plan.name.clone())) {
+            self.mark_deleted(at.stamp.time_ms, &plan);
+        }
+        for plan in kept {
+            // A plan without `finally` is never refused.
+            let _ = self.register_plan(at, request, plan, new.map_or("", |(_, source)| source));
+            self.sets.remove(&DocumentKind::Plan.id(&plan.name));
+        }
+    }
+
+    /// Begins to delete a managed service. True if it is gone; otherwise its keepers must open their ports first.
+    pub(crate) fn delete_managed(&mut self, at: Moment, name: &str) -> Result<bool, Rejection> {
+        let Some((service, record)) = self.service(name) else { return Ok(true) };
+        if let Some(run) = record.managed().and_then(|managed| managed.tasks.keys().next()) {
+            return Err(Rejection::Refused(format!(
+                "service `{name}` cannot be deleted while {run} changes it; run `baton service pause {name}`, and wait for the run's end"
+            )));
+        }
+        let mut unleased = service.clone();
+        unleased.lease_ms = None;
+        self.records().check_lease_change(name, Some(&unleased))?;
+        self.services.register_lease(at, &unleased, self.tokens, self.rules());
+        if self.service(name).is_some_and(|(_, record)| record.lease().is_some()) {
+            return Ok(false);
+        }
+        self.replace_generated_plans(at, &Request::new("", ""), name, None);
+        self.services.delete(name);
+        Ok(true)
+    }
+
+    /// Deletes a managed service whose lease has ended for that purpose.
+    pub(crate) fn finish_deletion(&mut self, at: Moment, name: &str) {
+        if self
+            .records()
+            .managed(name)
+            .is_some_and(|service| service.file.has_data() && service.lease.is_none())
+        {
+            let _ = self.delete_automation(at, Kind::Service, name);
+        }
+    }
+
+    /// The documents that have operated a service before it was managed.
+    pub fn leftovers(&self, name: &str) -> Vec<DocumentId> {
+        let plans =
+            self.plans_changing(name).into_iter().filter(|plan| PlanKind::of(plan) == PlanKind::Registered);
+        let plans = Vec::from_iter(plans.filter(|plan| self.owner_of_plan(plan).is_none()));
+        let automations = self.automations.by_name().iter().filter(|((_, own), one)| match &one.automation {
+            Automation::Trigger(trigger) => {
+                plans.contains(&trigger.then.plan)
+                    || self.owner_of_plan(&trigger.then.plan) == Some(name)
+                    || one.automation.service_condition().is_some_and(|condition| condition.service == name)
+            }
+            Automation::Dataset(_) => own == name && self.service_of(own).is_none(),
+            _ => false,
+        });
+        let mut all = Vec::from_iter(automations.map(|((kind, own), _)| DocumentKind::from(*kind).id(own)));
+        all.extend(plans.iter().map(|plan| DocumentKind::Plan.id(plan)));
+        all.sort_by(|one, other| other.cmp(one));
+        all
+    }
+}

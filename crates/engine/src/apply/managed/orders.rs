@@ -1,0 +1,209 @@
+//! Records the answers of `status`, and carries out the pilot's orders as far as they are safe.
+
+use std::collections::BTreeMap;
+
+use baton_lease::Lease;
+use baton_plan::automation::{Kind, NotificationEvent};
+use baton_plan::managed::{COMMITS, DISCARD, FROM, Job, TO};
+use baton_plan::service::ServiceDefault;
+
+use crate::apply::start::Start;
+use crate::log::{Answer, Mode, Moment, Rejection, Reply, Request, SYSTEM_OPERATOR, Stamp};
+use crate::managed::{Commits, Order, Question, Report, Role, Standing, Status, Task};
+use crate::run::state::{Heading, Run};
+use crate::services::managed::ManagedService;
+use crate::state::State;
+use crate::triggers::message::NotificationMessage;
+
+impl State {
+    /// A managed service at this time, which is not before the last entry.
+    pub fn managed(&self, name: &str, now: Stamp) -> Option<ManagedService<'_>> {
+        let mut service = self.records().managed(name)?;
+        service.now = Stamp { time_ms: now.time_ms.max(self.stamp.time_ms), ..now };
+        Some(service)
+    }
+
+    pub(super) fn require_managed(&self, name: &str) -> Result<ManagedService<'_>, Rejection> {
+        self.registered(Kind::Service, name)?;
+        let why = || {
+            format!(
+                "service `{name}` has no `sides`, so Baton does not manage it; disable its triggers instead"
+            )
+        };
+        self.records().managed(name).ok_or_else(|| Rejection::Refused(why()))
+    }
+
+    /// The move of a managed service that is under way, and that nobody has canceled.
+    pub fn managed_move(&self, name: &str) -> Option<(&str, &Task)> {
+        let mut tasks = self.service(name)?.1.managed()?.tasks.iter();
+        let goes_on = |id: &str| self.runs.get(id).is_some_and(|run| run.heading() == Heading::Through);
+        tasks.find(|(id, task)| task.job == Job::Move && goes_on(id)).map(|(id, task)| (id.as_str(), task))
+    }
+
+    /// Whether a run of a managed service has failed like the one before it. The service's question covers both.
+    pub(crate) fn is_repeated_failure(&self, run: &Run) -> bool {
+        let ended =
+            self.records().owner_of_plan(&run.plan).into_iter().flat_map(|service| &service.record.ended);
+        let mut own =
+            ended.rev().filter(|one| Job::of_plan(&run.plan).is_some_and(|(_, job)| job == one.task.job));
+        own.next().is_some_and(|last| last.run == run.id && last.failure.is_some() && last.task.is_automatic)
+            && own.next().is_some_and(|earlier| earlier.failure.is_some())
+    }
+
+    pub(crate) fn record_status(
+        &mut self,
+        at: Moment,
+        (name, region): (&str, &str),
+        asked: Stamp,
+        answer: &Result<Status, String>,
+    ) -> Reply {
+        let is_open = self.require_managed(name)?.is_open(region);
+        self.services.change_managed(at, name, Some("its status"), |record| {
+            record.note_status(region, answer.clone(), is_open, asked, at.stamp)
+        });
+        Ok(Answer::Done)
+    }
+
+    /// Carries out orders, unless the service has changed since the pilot read it.
+    pub(crate) fn steer(
+        &mut self,
+        at: Moment,
+        name: &str,
+        generation: u64,
+        orders: &[Order],
+        salt: &str,
+    ) -> Reply {
+        self.require_managed(name)?;
+        if self.service(name).is_none_or(|(_, record)| record.generation != generation) {
+            return Err(Rejection::NotCurrent(format!("service `{name}` has changed meanwhile")));
+        }
+        let results = Vec::from_iter(orders.iter().map(|order| self.obey_pilot(at, name, order, salt)));
+        results.into_iter().collect::<Result<(), _>>().map(|()| Answer::Done)
+    }
+
+    fn obey_pilot(&mut self, at: Moment, name: &str, order: &Order, salt: &str) -> Result<(), Rejection> {
+        let service = self.require_managed(name)?;
+        let is_stopped = service.record.pause.is_some()
+            || self.automations.off().is_some()
+            || self.reconciliation.unconfirmed.is_some();
+        match order {
+            Order::Report(report) => self.report_health(at, name, report),
+            Order::Close(region) => self.services.change_lease(at, (name, region), Lease::revoke),
+            Order::Adopt(region) if may_adopt(&service, region) => {
+                self.services.change_managed(at, name, Some("its status"), |record| {
+                    record.set_writer(region);
+                    record.note_change(region, at.stamp.time_ms);
+                });
+            }
+            Order::Open(region)
+                if self.managed_move(name).is_none() && self.reconciliation.unconfirmed.is_none() =>
+            {
+                let change = opening(&service, region)
+                    .ok_or_else(|| Rejection::Refused(format!("{region} must stay closed")))?;
+                self.services.change_lease(at, (name, region), change);
+            }
+            Order::Run(job, region) if !is_stopped => {
+                let task = Task { is_automatic: true, ..self.new_task(at, name, *job, region)? };
+                self.start_task(at, &Request::new("", SYSTEM_OPERATOR), name, task, Mode::Ungraceful, salt)?;
+            }
+            _ => return Err(Rejection::Refused(format!("service `{name}` does not allow {order:?} now"))),
+        }
+        Ok(())
+    }
+
+    fn report_health(&mut self, at: Moment, name: &str, report: &Report) {
+        self.services.change_managed(at, name, None, |record| record.note_report(report, at.stamp));
+        if let Some(Question { text, next }) = report.page.clone() {
+            let message =
+                NotificationMessage::of(NotificationEvent::NeedsPerson, &format!("{name}/{}", at.index));
+            let plan = Job::Move.plan(name);
+            self.notify_selected(at, &NotificationMessage { reason: text, next, ..message }, |one| {
+                one.concerns(name) || one.concerns(&plan)
+            });
+        }
+    }
+
+    pub(crate) fn new_task(&self, at: Moment, name: &str, job: Job, side: &str) -> Result<Task, Rejection> {
+        self.require_side(name, side)?;
+        let unknown = || {
+            Rejection::Refused(format!("the primary of {name} is not known; see `baton service show {name}`"))
+        };
+        let from = self.services.defaults(name, None).remove(ServiceDefault::ACTIVE);
+        let from = self
+            .records()
+            .managed(name)
+            .map_or(from, |service| service.record.writer.clone())
+            .ok_or_else(unknown)?;
+        let began_ms = at.stamp.time_ms;
+        Ok(Task {
+            job,
+            from,
+            side: side.to_owned(),
+            began_ms,
+            is_automatic: false,
+            acceptance: None,
+            loss_ms: None,
+        })
+    }
+
+    /// Starts the run of a task, and returns its id. A move replaces an earlier one.
+    pub(crate) fn start_task(
+        &mut self,
+        at: Moment,
+        request: &Request,
+        name: &str,
+        task: Task,
+        mode: Mode,
+        salt: &str,
+    ) -> Result<String, Rejection> {
+        let record = self.service(name).and_then(|(_, record)| record.managed());
+        let side = record.and_then(|record| record.sides.get(&task.side));
+        let mut params = BTreeMap::from([(FROM, task.from.as_str()), (TO, task.side.as_str())]);
+        match task.job {
+            Job::Follow => params.extend([(
+                DISCARD,
+                if side.is_some_and(|side| side.may_discard) { "all" } else { "announced" },
+            )]),
+            Job::Synchronize => {
+                let is_alone = side.and_then(|side| side.status.as_ref()?.commits) == Some(Commits::Alone);
+                params.insert(COMMITS, if is_alone { Commits::Synchronous } else { Commits::Alone }.word());
+            }
+            _ => {}
+        }
+        let params = params.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+        let plan = task.job.plan(name);
+        self.require_plan(&plan)?;
+        if let Some(earlier) =
+            self.managed_move(name).filter(|_| task.job == Job::Move).map(|(id, _)| id.to_owned())
+        {
+            self.cancel_unasked(at, &earlier, false, "another move replaces it");
+        }
+        match self
+            .start_run(at, &Start { mode, task: Some(task), ..Start::new(request, &plan, &params, salt) })?
+        {
+            Answer::Started { run } => Ok(run),
+            _ => Err(Rejection::Refused("the run did not begin".into())),
+        }
+    }
+}
+
+/// With data, the first writer must be a primary, and hold the permit if there is one.
+fn may_adopt(service: &ManagedService<'_>, region: &str) -> bool {
+    let holds = service
+        .lease_of(region)
+        .is_none_or(|(lease, side)| lease.permit().is_none_or(|permit| permit.holder == side));
+    service.writer().is_none()
+        && service.file.side(region).is_some()
+        && (!service.file.has_data() || holds && service.role(region) == Some(Role::Primary))
+}
+
+/// How the lease opens a side, if that is safe.
+fn opening(service: &ManagedService<'_>, region: &str) -> Option<fn(&mut Lease, baton_lease::Side, u64)> {
+    let is_copy =
+        service.writer() != Some(region) && service.record.sides.get(region)?.standing == Standing::Copy;
+    match service.role(region)? {
+        Role::Primary if service.is_whole(region) => Some(Lease::claim),
+        Role::Standby if is_copy => Some(Lease::note_following),
+        _ => None,
+    }
+}

@@ -1,0 +1,178 @@
+//! Applies what people ask of a managed service: a move, a pause, a loss, or a side's word.
+
+use baton_lease::{Health, Lease};
+use baton_plan::managed::Job;
+
+use crate::log::{Answer, Mode, Moment, MoveRequest, MoveResult, Rejection, Reply, Request, ServiceMove};
+use crate::managed::{Acceptance, Role, Standing, Task, Wish};
+use crate::services::managed::{ManagedService, Obstacle};
+use crate::state::State;
+
+impl State {
+    pub(crate) fn grant_wish(
+        &mut self,
+        at: Moment,
+        request: &Request,
+        name: &str,
+        wish: &Wish,
+        reason: &str,
+        salt: &str,
+    ) -> Reply {
+        let (service, now_ms) = (self.require_managed(name)?, at.stamp.time_ms);
+        match wish {
+            Wish::Pause | Wish::Resume => {
+                let pause = (*wish == Wish::Pause).then(|| (request.operator.clone(), reason.to_owned()));
+                self.services.change_managed(at, name, None, |record| record.set_pause(pause, now_ms));
+            }
+            Wish::Discard(region) => {
+                self.require_side(name, region)?;
+                let is_copy =
+                    service.record.sides.get(region).is_some_and(|side| side.standing == Standing::Copy);
+                if !service.file.has_data()
+                    || service.writer().is_none_or(|writer| writer == region)
+                    || is_copy && service.follows(region)
+                {
+                    return Err(Rejection::Refused(format!(
+                        "{region} has no commits of {name} to discard, or is its primary; see `baton service show {name}`"
+                    )));
+                }
+                self.services.change_managed(at, name, None, |record| record.allow_discard(region));
+            }
+            Wish::AcceptLoss(region) => {
+                self.require_side(name, region)?;
+                let acceptance =
+                    Some(Acceptance(service.record.sides.get(region).and_then(|side| side.position())));
+                let mut one =
+                    self.plan_managed_move(&service, region, None, acceptance).map_err(Rejection::Refused)?;
+                if one.result == MoveResult::Planned {
+                    let task = Task { acceptance, ..self.new_task(at, name, Job::Move, region)? };
+                    one.result = MoveResult::Run(self.start_task(at, request, name, task, one.mode, salt)?);
+                }
+                return Ok(Answer::Moves(vec![one]));
+            }
+        }
+        Ok(Answer::Done)
+    }
+
+    /// The move that a request needs, or the reason why it cannot begin.
+    pub(crate) fn select_managed_move(
+        &self,
+        service: &ManagedService<'_>,
+        wanted: &MoveRequest,
+    ) -> Result<ServiceMove, String> {
+        let mut regions = service.file.sides.iter().map(|side| &side.region);
+        if let Some(region) =
+            wanted.from.iter().chain(&wanted.to).find(|region| service.file.side(region).is_none())
+        {
+            return Err(format!(
+                "it has no region {region}; its regions are {}",
+                Vec::from_iter(regions.cloned()).join(", ")
+            ));
+        }
+        let to = match (&wanted.to, &wanted.from) {
+            (Some(to), _) => Some(to),
+            (None, Some(from)) => {
+                let others = regions.filter(|region| *region != from);
+                others.min_by_key(|region| {
+                    (service.writer() != Some(region), service.obstacle(region).is_some())
+                })
+            }
+            (None, None) => regions.next(),
+        };
+        self.plan_managed_move(service, to.ok_or("it has no other side")?, wanted.mode, None)
+    }
+
+    fn plan_managed_move(
+        &self,
+        service: &ManagedService<'_>,
+        to: &str,
+        mode: Option<Mode>,
+        acceptance: Option<Acceptance>,
+    ) -> Result<ServiceMove, String> {
+        let name = service.name;
+        let from = service
+            .writer()
+            .ok_or_else(|| format!("its primary is not known; see `baton service show {name}`"))?;
+        let is_served =
+            service.lease_of(from).is_none_or(|(lease, side)| lease.health(side) == Health::Serving);
+        let serves = is_served
+            && service.role(from) == Some(Role::Primary)
+            && (!service.file.has_data() || service.is_whole(from));
+        let one = ServiceMove { service: name.to_owned(), to: Some(to.to_owned()), ..ServiceMove::default() };
+        if from == to && serves {
+            return Ok(ServiceMove { result: MoveResult::InPlace, ..one });
+        } else if from == to && acceptance.is_none() {
+            return Err(format!(
+                "it needs no move, but is not known to serve there; see `baton service show {name}`"
+            ));
+        } else if from != to && service.record.pause.is_some() {
+            return Err(format!("it is paused; run `baton service resume {name}` first"));
+        }
+        // It follows the other service, so it can only be asked to go where that is going.
+        if let Some(other) = &service.file.beside {
+            let goal = self.managed_move(other).map(|(_, task)| task.side.as_str());
+            if goal
+                .or(self.records().active(other).next())
+                .is_some_and(|goal| goal != to && service.file.side(goal).is_some())
+            {
+                return Err(format!(
+                    "it runs beside {other}; move that with `baton service move {other} --to {to}`"
+                ));
+            }
+        }
+        let is_planned = serves && service.has_agent(from) && (acceptance.is_none() || service.follows(to));
+        let mode = mode.unwrap_or(if is_planned { Mode::Graceful } else { Mode::Ungraceful });
+        match service.obstacle_despite(to, acceptance) {
+            // The run starts the side, or stops the primary, or waits for a moment.
+            None => {}
+            Some(Obstacle::NotRunning) if !serves || acceptance.is_some() => {}
+            Some(Obstacle::NoFence) if mode == Mode::Graceful => {}
+            Some(Obstacle::NoAnswer)
+                if service.record.sides.get(to).is_some_and(|side| !side.is_current()) => {}
+            Some(obstacle) => {
+                return Err(format!(
+                    "{}; run `{}`",
+                    service.describe(to, obstacle),
+                    service.remedy(to, obstacle)
+                ));
+            }
+        }
+        Ok(ServiceMove { plan: Job::Move.plan(name), from: Some(from.to_owned()), mode, ..one })
+    }
+
+    /// Takes a person's word for what Baton cannot see: the first primary, a host that is off, or a new keeper.
+    pub(crate) fn set_managed_side(
+        &mut self,
+        at: Moment,
+        request: &Request,
+        (name, region): (&str, &str),
+        is_active: bool,
+    ) -> Reply {
+        let (service, now_ms) = (self.require_managed(name)?, at.stamp.time_ms);
+        let is_seen =
+            if service.lease.is_some() { service.has_keeper(region) } else { service.has_agent(region) };
+        if is_active && service.writer().is_some_and(|writer| writer != region) {
+            return Err(Rejection::Refused(format!(
+                "Baton manages {name}, and its primary is another side; move it with `baton service move {name} --to {region}`"
+            )));
+        } else if !is_active && is_seen {
+            return Err(Rejection::Refused(format!(
+                "the host of {name} in {region} answers, so Baton needs no word for it; to stop its server, run `baton service pause {name}` first"
+            )));
+        }
+        let is_first = service.writer().is_none();
+        self.services.change_lease(at, (name, region), Lease::replace_keeper);
+        if !is_active {
+            self.services.change_lease(at, (name, region), Lease::declare_off);
+        }
+        self.services.change_managed(at, name, Some(&request.operator), |record| {
+            if is_active && is_first {
+                record.set_writer(region);
+                record.note_change(region, now_ms);
+            }
+            record.end_attempts(|own, _| !is_active && own == region, false, now_ms);
+        });
+        self.finish_deletion(at, name);
+        Ok(Answer::Done)
+    }
+}

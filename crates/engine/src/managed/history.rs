@@ -1,0 +1,140 @@
+//! The positions that the writer has had, and so what a copy would lose.
+//!
+//! Stored since cluster version 6: append only.
+
+use serde::{Deserialize, Serialize};
+
+use crate::log::Stamp;
+
+const MAX_MARKS: usize = 32;
+
+/// What is known of the writer's lineage.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct History {
+    pub(super) lineage: Option<String>,
+    /// Oldest first.
+    marks: Vec<Mark>,
+    /// The highest position that a copy has shown, and since when Baton has known it.
+    copied: (u64, u64),
+    /// Each commit after this position has waited for the copy.
+    pub(super) synchronous_from: Option<u64>,
+}
+
+/// The writer had this position at least from `first` to `last`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+struct Mark {
+    position: u64,
+    /// When the first such answer came.
+    first: Stamp,
+    /// When the last such question was sent.
+    last: Stamp,
+}
+
+/// Cluster time misses the time in which all coordinators were down, so the wall clock counts if it says more.
+fn between(from: Stamp, to: Stamp) -> u64 {
+    match to.time_ms.saturating_sub(from.time_ms) {
+        0 => 0,
+        ms => ms.max(to.wall_ms.saturating_sub(from.wall_ms).try_into().unwrap_or(0)),
+    }
+}
+
+impl History {
+    pub(super) fn of(lineage: Option<String>) -> History {
+        History { lineage, ..History::default() }
+    }
+
+    /// The least position that a writer with all of its data reports, if it is asked at this time.
+    pub(super) fn floor(&self, asked_ms: u64) -> u64 {
+        let (copied, known_ms) = self.copied;
+        self.marks.last().map_or(0, |mark| mark.position).max(if known_ms < asked_ms { copied } else { 0 })
+    }
+
+    pub(super) fn note_copy(&mut self, position: u64, now_ms: u64) {
+        if position > self.copied.0 {
+            self.copied = (position, now_ms);
+        }
+    }
+
+    pub(super) fn note_writer(&mut self, position: u64, asked: Stamp, now: Stamp) {
+        match self.marks.last_mut() {
+            Some(mark) if mark.position == position => mark.last = asked,
+            _ => self.marks.push(Mark { position, first: now, last: asked }),
+        }
+        // Old marks may lie far apart, because a gap overstates a loss only by a part of it.
+        if self.marks.len() > MAX_MARKS {
+            let cost = |index: &usize| {
+                let (before, after) =
+                    (self.marks[index - 1].last.time_ms, self.marks[index + 1].last.time_ms);
+                after.saturating_sub(before) * 1000 / (now.time_ms.saturating_sub(after) + 1)
+            };
+            let cheapest = (1..self.marks.len() - 1).min_by_key(cost);
+            self.marks.remove(cheapest.unwrap_or(0));
+        }
+    }
+
+    /// When the writer was last asked, and had all of its data.
+    pub(crate) fn last_seen(&self) -> Option<Stamp> {
+        self.marks.last().map(|mark| mark.last)
+    }
+
+    /// Whether a copy at this position has every commit that was confirmed.
+    pub(super) fn has_all_commits(&self, position: u64) -> bool {
+        self.synchronous_from.is_some_and(|from| position >= from.max(self.copied.0))
+    }
+
+    /// The time of writes that a side at this position lacks at most, if the writer takes none after `end`.
+    pub(super) fn loss_ms(&self, position: u64, end: Stamp) -> Option<u64> {
+        let (had, newest) = (self.marks.iter().rfind(|mark| mark.position <= position)?, self.marks.last()?);
+        let is_idle = newest.last.time_ms >= end.time_ms && newest.first.time_ms < end.time_ms;
+        let loss_ms = between(had.last, if is_idle { newest.first } else { end });
+        // A copy has shown writes that this side lacks.
+        Some(loss_ms.max(u64::from(position < self.copied.0)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(seconds: u64) -> Stamp {
+        Stamp { time_ms: seconds * 1000, wall_ms: (seconds * 1000).cast_signed() }
+    }
+
+    fn history(marks: impl IntoIterator<Item = (u64, u64)>) -> History {
+        let mut history = History::default();
+        marks
+            .into_iter()
+            .for_each(|(seconds, position)| history.note_writer(position, at(seconds), at(seconds)));
+        history
+    }
+
+    #[test]
+    fn a_loss_counts_from_the_newest_position_that_the_copy_has() {
+        let history = history([(10, 100), (12, 120), (14, 140)]);
+        let losses = [99, 100, 139, 500].map(|position| history.loss_ms(position, at(20)));
+        assert_eq!(losses, [None, Some(10_000), Some(8000), Some(6000)]);
+    }
+
+    #[test]
+    fn time_without_writes_is_no_loss() {
+        let history = history([(10, 100), (12, 120), (500, 120)]);
+        assert_eq!([100, 120].map(|position| history.loss_ms(position, at(499))), [Some(2000), Some(0)]);
+        assert_eq!(history.loss_ms(100, at(501)), Some(491_000), "the writer was not seen after its fence");
+    }
+
+    #[test]
+    fn time_that_no_coordinator_has_counted_is_a_loss() {
+        let end = Stamp { time_ms: 11_000, wall_ms: 300_000 };
+        assert_eq!(history([(10, 100)]).loss_ms(100, end), Some(290_000));
+    }
+
+    #[test]
+    fn a_day_of_marks_never_understates_a_loss_and_at_most_doubles_it() {
+        let history = history((0..43_200).map(|number| (number * 2, number)));
+        assert_eq!(history.marks.len(), MAX_MARKS);
+        for behind in [1, 5, 14, 100, 5000, 43_000] {
+            let loss_ms = history.loss_ms(43_199 - behind, at(86_398)).unwrap();
+            assert!((behind * 2000..=behind * 4000).contains(&loss_ms), "{behind}: {loss_ms}");
+        }
+    }
+}

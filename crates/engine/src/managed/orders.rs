@@ -1,0 +1,87 @@
+//! What the pilot and people can ask of a managed service.
+//!
+//! Stored since cluster version 6: append only.
+
+use baton_plan::managed::Job;
+use serde::{Deserialize, Serialize};
+use strum::IntoStaticStr;
+
+/// An action of the pilot. Most name a side by its region.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Order {
+    /// Takes this side as the writer of a service that has none.
+    Adopt(String),
+    /// Gives the permit to the writer, or opens a copy for reading.
+    Open(String),
+    /// Lets the keeper of a side close its ports.
+    Close(String),
+    /// Starts a run for a side. A move replaces the one under way.
+    Run(Job, String),
+    /// Records how the service is.
+    Report(Report),
+}
+
+/// How a service is, as its clients would say.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
+pub enum Health {
+    /// It serves, and could fail over.
+    Serving,
+    /// It serves, but could not fail over, or some clients fail.
+    Degraded,
+    /// It does not serve.
+    Down,
+    /// A person has paused it.
+    Paused,
+    /// Baton cannot tell.
+    #[default]
+    Unknown,
+}
+
+impl Health {
+    /// All values.
+    pub const ALL: [Health; 5] =
+        [Health::Serving, Health::Degraded, Health::Down, Health::Paused, Health::Unknown];
+
+    pub(super) fn serves(self) -> bool {
+        !matches!(self, Health::Down | Health::Unknown)
+    }
+
+    /// The word for people and programs.
+    pub fn word(self) -> &'static str {
+        self.into()
+    }
+}
+
+/// The part of the pilot's judgement that a new leader must know.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Report {
+    /// The health.
+    pub health: Health,
+    /// Whether the service needs a person.
+    pub is_asking: bool,
+    /// The question with which people are called now.
+    pub page: Option<Question>,
+}
+
+/// What a service asks a person.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Question {
+    /// What is wrong.
+    pub text: String,
+    /// The command that continues.
+    pub next: String,
+}
+
+/// What a person can ask for, apart from a move.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Wish {
+    /// Baton starts nothing, and the permit does not run out.
+    Pause,
+    /// Ends a pause.
+    Resume,
+    /// The next `follow` of this side may discard all of its own commits.
+    Discard(String),
+    /// Makes this side the writer, whatever that loses.
+    AcceptLoss(String),
+}

@@ -1,0 +1,198 @@
+//! The record of a managed service.
+//!
+//! Stored in the snapshot since cluster version 6: append only.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use baton_plan::managed::{Job, Verb};
+use serde::{Deserialize, Serialize};
+
+use crate::log::Stamp;
+use crate::managed::history::History;
+use crate::managed::orders::{Health, Question};
+use crate::managed::status::Status;
+
+/// A question that returns within this time is not paged again.
+const PAGE_MEMORY_MS: u64 = 60_000;
+
+/// The record of a managed service. Times are cluster times.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ManagedState {
+    /// The region of the side whose data counts, even while it is down.
+    pub writer: Option<String>,
+    pub(crate) history: History,
+    /// A promotion has begun, and `status` has not shown its result.
+    pub(super) promotion: Option<Promotion>,
+    /// By region.
+    pub sides: BTreeMap<String, SideState>,
+    /// The runs that have not ended, by id.
+    pub tasks: BTreeMap<String, Task>,
+    /// The latest runs that have ended, oldest first.
+    pub ended: VecDeque<EndedTask>,
+    /// The side for which `route` has last succeeded, unless another attempt has ended since.
+    pub routed: Option<String>,
+    /// Who has paused it, and why.
+    pub pause: Option<(String, String)>,
+    /// The health that the pilot has last reported.
+    pub health: Health,
+    /// When it was first found down, unless it has served since.
+    pub down_since: Option<Stamp>,
+    /// It needs a person.
+    pub is_asking: bool,
+    /// Until when it last needed a person.
+    pub(super) asked_until_ms: u64,
+    /// The commands that the pages of that time have named, each with whether the service served then.
+    pub(super) paged: BTreeSet<(String, bool)>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Promotion {
+    pub(super) former_writer: String,
+    /// The new writer's lineage and position before it.
+    pub(super) lineage: Option<String>,
+    pub(super) position: Option<u64>,
+    pub(super) succeeded_ms: Option<u64>,
+    /// The other sides may discard all commits that the new writer lacks.
+    pub(super) is_accepted: bool,
+}
+
+/// One side of a managed service.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct SideState {
+    /// The last answer of `status`.
+    pub status: Option<Status>,
+    /// Since when the answers have had this role, and the same `follows`.
+    pub since_ms: u64,
+    /// When `status` was last asked, and when it answered or failed.
+    pub asked_ms: u64,
+    /// See `asked_ms`.
+    pub answered_ms: u64,
+    /// Why `status` has failed since the last answer, and since when.
+    pub failure: Option<(String, u64)>,
+    /// A role that was asked for until this time decides nothing.
+    pub changed_ms: u64,
+    /// The attempts that have begun and may still act, by token.
+    pub attempts: BTreeMap<u64, Verb>,
+    /// How its data relates to the writer's.
+    pub standing: Standing,
+    /// A person lets it discard its own commits.
+    pub may_discard: bool,
+    /// It is the writer, and its last answer had all data that was ever seen.
+    pub is_whole: bool,
+    /// The position at which it ran as a writer that had lost data. Later positions belong to another history.
+    pub(super) fork: Option<u64>,
+    /// Since when its ports have been closed for writers.
+    pub(crate) closed: Option<Stamp>,
+}
+
+/// How the data of a side relates to the writer's.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Standing {
+    /// It becomes a copy when it follows in the writer's lineage.
+    #[default]
+    Stale,
+    /// Its position counts.
+    Copy,
+    /// It may have commits that the writer lacks, so only `follow` makes it a copy.
+    Former,
+    /// Clients may have written to it without the permit, so `follow` needs a person.
+    Diverged,
+}
+
+/// A run of a generated plan.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Task {
+    /// Its plan.
+    pub job: Job,
+    /// The writer when it was started.
+    pub from: String,
+    /// The side on which it works.
+    pub side: String,
+    /// When it was started.
+    pub began_ms: u64,
+    /// The pilot has started it.
+    pub is_automatic: bool,
+    pub(crate) acceptance: Option<Acceptance>,
+    /// What its promotion loses, once that has begun. The inner value is `None` if that is unknown.
+    pub(crate) loss_ms: Option<Option<u64>>,
+}
+
+/// A person accepts the loss of one move, to a side at this position or a later one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Acceptance(pub(crate) Option<u64>);
+
+/// A run that has ended.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct EndedTask {
+    /// Its id.
+    pub run: String,
+    /// What it was for.
+    pub task: Task,
+    /// When it ended.
+    pub ended_ms: u64,
+    /// Why it has not succeeded, with the last lines of its step.
+    pub failure: Option<String>,
+}
+
+impl SideState {
+    /// Whether an attempt may still change its server.
+    pub fn is_changing(&self) -> bool {
+        self.attempts.values().any(|verb| verb.changes_server())
+    }
+
+    /// Whether `status` has been asked since the last change.
+    pub fn is_current(&self) -> bool {
+        self.asked_ms > self.changed_ms && !self.is_changing()
+    }
+
+    /// Its position in its last answer.
+    pub fn position(&self) -> Option<u64> {
+        self.status.as_ref()?.position
+    }
+}
+
+impl ManagedState {
+    /// Whether a promotion has begun whose result is not known.
+    pub fn is_promoting(&self) -> bool {
+        self.promotion.is_some()
+    }
+
+    pub(super) fn remembers_pages(&self, now_ms: u64) -> bool {
+        self.is_asking || now_ms < self.asked_until_ms + PAGE_MEMORY_MS
+    }
+
+    /// Whether people were called with the command of this question. An outage calls them once more.
+    pub fn has_paged(&self, question: &Question, health: Health, now_ms: u64) -> bool {
+        let covers =
+            |(next, has_served): &(String, bool)| *next == question.next && (!has_served || health.serves());
+        self.remembers_pages(now_ms) && self.paged.iter().any(covers)
+    }
+
+    /// Whether the last answer of a side had the writer's lineage.
+    pub fn has_lineage(&self, region: &str) -> bool {
+        let own = self.sides.get(region).and_then(|side| side.status.as_ref()?.lineage.as_ref());
+        own.is_some() && own == self.history.lineage.as_ref()
+    }
+
+    /// The time of writes that are lost at most if this side serves next, and the writer takes none after `end`.
+    pub(crate) fn loss_ms(&self, region: &str, end: Stamp) -> Option<u64> {
+        let side = self.sides.get(region)?;
+        let position = side.position().filter(|_| self.has_lineage(region))?;
+        if self.writer.as_deref() == Some(region) {
+            return if side.is_whole {
+                Some(0)
+            } else {
+                self.history.loss_ms(side.fork.unwrap_or(position).min(position), end)
+            };
+        }
+        match side.standing {
+            Standing::Copy if self.history.has_all_commits(position) => Some(0),
+            Standing::Copy => self.history.loss_ms(position, end),
+            _ => None,
+        }
+    }
+}

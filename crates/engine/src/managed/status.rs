@@ -1,0 +1,120 @@
+//! The answer of the verb `status`.
+//!
+//! Stored since cluster version 6: append only.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use strum::IntoStaticStr;
+
+const MAX_LINEAGE_BYTES: usize = 200;
+const MAX_QUOTED_CHARS: usize = 40;
+
+/// What a server says about itself.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Status {
+    /// Its role.
+    pub role: Role,
+    /// How many writes it has. The number grows within a lineage.
+    pub position: Option<u64>,
+    /// Names the history that the position belongs to.
+    pub lineage: Option<String>,
+    /// It receives the writes of a primary.
+    pub follows: bool,
+    /// Whether its commits wait for a copy, if it is set up for that.
+    pub commits: Option<Commits>,
+}
+
+/// The role of a server.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
+pub enum Role {
+    /// It takes writes.
+    Primary,
+    /// It runs as a copy.
+    Standby,
+    /// It is between two roles.
+    Starting,
+    /// It does not run.
+    Stopped,
+}
+
+/// How a primary that is set up for synchronous commit confirms writes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
+pub enum Commits {
+    /// They wait for the copy, which answers.
+    Synchronous,
+    /// They wait for a copy that is gone.
+    Blocked,
+    /// They wait for no copy.
+    Alone,
+}
+
+impl Role {
+    /// The word in outputs.
+    pub fn word(self) -> &'static str {
+        self.into()
+    }
+}
+
+impl Commits {
+    /// The word in outputs.
+    pub fn word(self) -> &'static str {
+        self.into()
+    }
+}
+
+impl Status {
+    /// Reads the outputs of `status`.
+    ///
+    /// # Errors
+    /// What is wrong with them.
+    pub fn parse(outputs: &BTreeMap<String, String>, has_data: bool) -> Result<Status, String> {
+        let get = |name: &str| outputs.get(name).map(|value| value.trim()).filter(|value| !value.is_empty());
+        let wrong = |name: &str, wanted: &str| match get(name) {
+            None => format!("it has no output `{name}`; it must write `{name}=…` to the file $BATON_OUTPUT"),
+            Some(value) => {
+                let start = String::from_iter(value.chars().take(MAX_QUOTED_CHARS));
+                format!("its output `{name}` is {start:?}, and must be {wanted}")
+            }
+        };
+        let role = [Role::Primary, Role::Standby, Role::Starting, Role::Stopped]
+            .into_iter()
+            .find(|role| get("role") == Some(role.word()))
+            .ok_or_else(|| wrong("role", "primary, standby, starting or stopped"))?;
+        let mut status = Status { role, position: None, lineage: None, follows: false, commits: None };
+        if !has_data {
+            return if role == Role::Standby {
+                Err(wrong("role", "primary, starting or stopped"))
+            } else {
+                Ok(status)
+            };
+        }
+        if matches!(role, Role::Primary | Role::Standby)
+            || get("position").is_some() && get("lineage").is_some()
+        {
+            let position = get("position").and_then(|text| text.parse().ok());
+            status.position = Some(position.ok_or_else(|| wrong("position", "a whole number"))?);
+            let lineage = get("lineage").filter(|text| text.len() <= MAX_LINEAGE_BYTES);
+            status.lineage = Some(lineage.ok_or_else(|| wrong("lineage", "shorter"))?.to_owned());
+        }
+        status.follows = get("follows").is_some_and(|text| !["false", "no", "none"].contains(&text));
+        if let Some(word) = get("commits") {
+            let known = [Commits::Synchronous, Commits::Blocked, Commits::Alone]
+                .into_iter()
+                .find(|one| one.word() == word);
+            status.commits = Some(known.ok_or_else(|| wrong("commits", "synchronous, blocked or alone"))?);
+        }
+        Ok(status)
+    }
+
+    /// Whether both belong to one database. The part of a lineage before a `/` never changes.
+    pub(super) fn is_related_to(&self, lineage: &str) -> bool {
+        let family = |lineage: &str| lineage.split_once('/').map(|(family, _)| family.to_owned());
+        self.lineage
+            .as_deref()
+            .is_some_and(|own| family(own).zip(family(lineage)).is_none_or(|(own, other)| own == other))
+    }
+}

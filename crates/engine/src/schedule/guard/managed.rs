@@ -1,0 +1,269 @@
+//! Guard rule 17: a step of a managed service makes no second writer, and no loss that nobody has accepted. It never asks:
+//! it waits for a short time, or ends its run.
+
+use baton_lease::{Lease, Progress};
+use baton_plan::duration::format;
+use baton_plan::managed::{Job, Verb};
+use baton_plan::plan::StepIndex;
+
+use crate::log::Mode;
+use crate::managed::{Role, Standing, Task};
+use crate::run::reason::Reason;
+use crate::run::step::Status;
+use crate::schedule::blocker::Blocker;
+use crate::schedule::guard::verdict::Verdict;
+use crate::schedule::transition::Transition;
+use crate::services::managed::{ManagedService, Obstacle};
+use crate::services::moves::Wait;
+
+/// How long a step waits for an answer of `status`, or for its copy to catch up.
+const PATIENCE_MS: u64 = 10_000;
+/// How long a promotion waits for the last position of a writer whose host answers.
+const FINAL_POSITION_MS: u64 = 2000;
+/// An attempt that is taken back, or that its agent cannot start, is made only once more.
+const MAX_ATTEMPTS: usize = 2;
+
+/// One step of one task.
+struct Judge<'a> {
+    service: ManagedService<'a>,
+    task: &'a Task,
+    is_graceful: bool,
+    runnable_ms: u64,
+}
+
+impl Transition<'_> {
+    /// The verdict about a step, if its run belongs to a managed service.
+    pub(super) fn judge_managed(&self, index: StepIndex) -> Option<Verdict> {
+        let (name, task) = self.services.task(&self.run.plan, &self.run.id)?;
+        let (state, verb) = (&self.run.steps[index], Verb::of_step(&self.step(index).name)?);
+        let Some(service) = self.records().managed(name) else {
+            return Some(refuse("the service is no longer managed"));
+        };
+        if self.reconciliation.unconfirmed.is_some() {
+            return Some(Verdict::Refuse(Reason::DataConfirmation));
+        }
+        let is_graceful = self.run.mode == Mode::Graceful;
+        if task.job == Job::Move && !task.is_automatic && index == 0 {
+            match self.records().judge_needs(name, self.run.started.index) {
+                Some(wait @ Wait::Moving { .. }) => {
+                    return Some(Verdict::Wait(Blocker::Guard(wait.to_string().into())));
+                }
+                Some(wait) if is_graceful => return Some(refuse(wait.to_string())),
+                _ => {}
+            }
+        }
+        let judge =
+            Judge { service, task, is_graceful, runnable_ms: state.runnable_ms.unwrap_or(task.began_ms) };
+        Some(match judge.judge(verb).err() {
+            None if state.status == Status::Waiting && state.attempts.len() >= MAX_ATTEMPTS => {
+                refuse(state.attempt().and_then(|attempt| attempt.reason_text()).unwrap_or_default())
+            }
+            verdict => verdict.unwrap_or(Verdict::Go),
+        })
+    }
+}
+
+fn refuse(reason: impl Into<String>) -> Verdict {
+    Verdict::Refuse(reason.into().into())
+}
+
+fn skip(reason: impl Into<String>) -> Result<(), Verdict> {
+    Err(Verdict::Skip(reason.into().into()))
+}
+
+fn require(condition: bool, otherwise: impl FnOnce() -> Verdict) -> Result<(), Verdict> {
+    if condition { Ok(()) } else { Err(otherwise()) }
+}
+
+impl Judge<'_> {
+    /// `Ok` lets the agent act.
+    fn judge(&self, verb: Verb) -> Result<(), Verdict> {
+        let (service, Task { job, from, side, .. }) = (&self.service, self.task);
+        if verb == Verb::Verify {
+            return Err(self.verify());
+        }
+        require(service.writer() == Some(from), || {
+            refuse(format!("{from} is no longer known to be the primary"))
+        })?;
+        match (job, verb) {
+            (Job::Move, Verb::Start) => match self.role(side)? {
+                Role::Stopped => self.start(),
+                role => skip(format!("{side} is {}", role.word())),
+            },
+            (_, Verb::Start) => self.start(),
+            (_, Verb::Check | Verb::Prepare) => {
+                self.require_idle(if verb == Verb::Check { side } else { from })
+            }
+            (Job::Move, Verb::Stop) if !self.is_graceful => skip("the lease fences the primary"),
+            (Job::Move, Verb::Stop) => {
+                self.require_idle(from)?;
+                self.require_successor(&[Obstacle::NoFence])
+            }
+            (_, Verb::Stop) => {
+                require(side != from, || refuse(format!("{side} is the primary")))?;
+                self.require_idle(side)
+            }
+            (_, Verb::Fence) => self.fence(),
+            (_, Verb::Promote) => self.promote(),
+            (_, Verb::Follow) => self.follow(),
+            _ => {
+                require(side == from, || refuse(format!("{side} is not the primary")))?;
+                self.require_idle(side)
+            }
+        }
+    }
+
+    /// Waits until the step has been runnable for this long, and then ends the run.
+    fn wait(&self, patience_ms: u64, reason: String) -> Verdict {
+        let until_ms = self.runnable_ms + patience_ms;
+        if self.service.now.time_ms < until_ms {
+            Verdict::WaitUntil(until_ms, reason.into())
+        } else {
+            refuse(reason)
+        }
+    }
+
+    fn object(&self, region: &str, obstacle: Obstacle) -> Verdict {
+        let may_pass = matches!(obstacle, Obstacle::NoAnswer | Obstacle::NotRunning | Obstacle::Loss(_));
+        self.wait(if may_pass { PATIENCE_MS } else { 0 }, self.service.describe(region, obstacle))
+    }
+
+    fn require_idle(&self, region: &str) -> Result<(), Verdict> {
+        require(self.service.has_agent(region), || self.object(region, Obstacle::NoAgent))?;
+        let is_idle = self.service.record.sides.get(region).is_some_and(|side| !side.is_changing());
+        require(is_idle, || self.object(region, Obstacle::Busy))
+    }
+
+    fn role(&self, region: &str) -> Result<Role, Verdict> {
+        self.require_idle(region)?;
+        self.service.role(region).ok_or_else(|| self.object(region, Obstacle::NoAnswer))
+    }
+
+    fn require_successor(&self, despite: &[Obstacle]) -> Result<(), Verdict> {
+        let obstacle = self.service.obstacle_despite(&self.task.side, self.task.acceptance);
+        obstacle
+            .filter(|obstacle| !despite.contains(obstacle))
+            .map_or(Ok(()), |obstacle| Err(self.object(&self.task.side, obstacle)))
+    }
+
+    /// Changes the lease, and waits until `progress` is complete.
+    fn await_lease(
+        &self,
+        region: &str,
+        change: impl Fn(&mut Lease, baton_lease::Side, u64),
+        progress: impl Fn(&Lease, baton_lease::Side) -> Progress,
+    ) -> Result<(), Verdict> {
+        let (lease, side) =
+            self.service.lease_of(region).ok_or_else(|| refuse("the service has no lease"))?;
+        let mut next = lease.clone();
+        change(&mut next, side, self.service.now.time_ms);
+        match progress(&next, side) {
+            Progress::Blocked(missing) => Err(self.object(&lease.regions()[missing], Obstacle::NoKeeper)),
+            _ if next != *lease => Err(Verdict::ChangeLease(self.service.name.to_owned(), Box::new(next))),
+            Progress::Done => Ok(()),
+            _ => Err(Verdict::Wait(Blocker::Lease)),
+        }
+    }
+
+    fn close(&self, region: &str) -> Result<(), Verdict> {
+        let is_lost = self.service.is_declared_lost(region);
+        let close = |lease: &mut Lease, side, now_ms| {
+            lease.revoke(side, now_ms);
+            if is_lost && matches!(lease.ending(side), Progress::Blocked(_)) {
+                lease.declare_off(side, now_ms);
+            }
+        };
+        self.await_lease(region, close, Lease::ending)
+    }
+
+    /// Only a writer with all of its data starts with open ports.
+    fn start(&self) -> Result<(), Verdict> {
+        let (service, side) = (&self.service, &self.task.side);
+        self.require_idle(side)?;
+        let Some((lease, own)) = service.lease_of(side) else { return Ok(()) };
+        let is_first = lease.keeper(own).is_some_and(|keeper| !keeper.has_permit());
+        match lease.permit() {
+            None if is_first && *side == self.task.from => Ok(()),
+            Some(permit) if permit.grants(own) && service.is_whole(side) => Ok(()),
+            _ => self.close(side),
+        }
+    }
+
+    fn fence(&self) -> Result<(), Verdict> {
+        let (service, Task { from, side, .. }) = (&self.service, self.task);
+        if from == side {
+            return skip(format!("{side} stays the primary"));
+        }
+        // After a stop, the gap in a keeper's cover matters no more, but `status` must say so.
+        if service.has_gap(from) && !service.is_declared_lost(from) && self.role(from)? != Role::Stopped {
+            return Err(self.object(side, Obstacle::NoFence));
+        }
+        if service.is_open(from) {
+            self.require_successor(&[])?;
+        }
+        self.close(from)?;
+        Err(Verdict::Done(format!("{from} answers no client").into()))
+    }
+
+    fn promote(&self) -> Result<(), Verdict> {
+        let (service, Task { from, side, acceptance, .. }) = (&self.service, self.task);
+        if from != side {
+            self.close(from)?;
+        }
+        self.require_successor(&[])?;
+        let waited_ms = service.now.time_ms.saturating_sub(self.runnable_ms);
+        let loss_ms = service.loss_ms(side);
+        let may_answer = service.has_agent(from) && service.has_keeper(from) && service.role(from).is_none();
+        let patience_ms = if service.has_keeper(from) { PATIENCE_MS } else { 0 };
+        if loss_ms != Some(0) && self.is_graceful && (acceptance.is_none() || waited_ms < patience_ms) {
+            let loss = loss_ms.map_or("an unknown time".to_owned(), format);
+            return Err(
+                self.wait(patience_ms, format!("{side} lacks the last writes of {from}, up to {loss}"))
+            );
+        } else if loss_ms != Some(0) && may_answer && waited_ms < FINAL_POSITION_MS {
+            return Err(self.wait(FINAL_POSITION_MS, format!("it waits for the last position of {from}")));
+        }
+        // A keeper that has just died still counts as heard. Only a person could take the permit back from it.
+        let confirms = |lease: &Lease, own| match lease.permit() {
+            None => Progress::Blocked(1 - own),
+            Some(_) if lease.has_confirmed(own) => Progress::Done,
+            Some(_) => Progress::Pending,
+        };
+        self.await_lease(side, |_, _, _| (), confirms)?;
+        self.await_lease(side, Lease::claim, Lease::handover)?;
+        require(self.role(side)? == Role::Standby, || {
+            Verdict::Done(format!("{side} is a primary already").into())
+        })
+    }
+
+    fn follow(&self) -> Result<(), Verdict> {
+        let (service, Task { from, side, .. }) = (&self.service, self.task);
+        require(side != from, || refuse(format!("{side} is the primary")))?;
+        self.role(side)?;
+        let has_source = service.role(from) == Some(Role::Primary) && service.is_whole(from);
+        require(has_source, || {
+            self.wait(PATIENCE_MS, format!("{from} is not known to be a primary with all data"))
+        })?;
+        let own = service.record.sides.get(side);
+        let is_allowed = own.is_some_and(|own| own.standing != Standing::Diverged || own.may_discard);
+        require(is_allowed, || refuse(format!("{side} may have commits that nobody has agreed to discard")))?;
+        self.close(side)
+    }
+
+    fn verify(&self) -> Verdict {
+        let (service, Task { from, side, .. }) = (&self.service, self.task);
+        let has_data = service.file.has_data();
+        match service.role(side) {
+            _ if service.writer() != Some(if has_data { side } else { from }) => {
+                refuse(format!("{side} has not become the primary"))
+            }
+            Some(Role::Primary) if !has_data || service.is_whole(side) => {
+                Verdict::Done(format!("{side} serves").into())
+            }
+            _ if !service.has_agent(side) => self.object(side, Obstacle::NoAgent),
+            // A service without data may need long to start, and the old side serves meanwhile.
+            Some(Role::Starting) if !has_data => self.wait(30 * PATIENCE_MS, format!("{side} is starting")),
+            _ => self.wait(2 * PATIENCE_MS, format!("`status` does not report a primary in {side}")),
+        }
+    }
+}

@@ -1,0 +1,160 @@
+//! Keeps the record of a managed service in step with its runs.
+
+use baton_plan::duration::format;
+use baton_plan::managed::Verb;
+use baton_plan::plan::StepIndex;
+
+use crate::data::state::Promotion;
+use crate::log::{AgentInstance, Event, Outcome, RunStatus, SYSTEM_OPERATOR};
+use crate::managed::{ManagedState, Task};
+use crate::run::step::Status;
+use crate::schedule::transition::Transition;
+
+/// A failure is kept with this many of the step's last lines, and at most this many characters of them.
+const LAST_LINES: usize = 3;
+const MAX_LINE_CHARS: usize = 200;
+
+impl Transition<'_> {
+    /// The service and the task, if the run belongs to a managed service.
+    pub(crate) fn task(&self) -> Option<(String, Task)> {
+        self.services.task(&self.run.plan, &self.run.id).map(|(name, task)| (name.to_owned(), task.clone()))
+    }
+
+    pub(crate) fn is_managed(&self) -> bool {
+        self.services.task(&self.run.plan, &self.run.id).is_some()
+    }
+
+    fn verb(&self, index: StepIndex) -> Option<Verb> {
+        Verb::of_step(&self.step(index).name)
+    }
+
+    fn change_managed(&mut self, name: &str, change: impl FnOnce(&mut ManagedState)) {
+        self.services.change_managed(self.at, name, Some(&self.run.id), change);
+    }
+
+    /// Notes that the newest attempt of a step may act.
+    pub(crate) fn note_verb_begun(&mut self, index: StepIndex) {
+        let (Some((name, task)), Some(verb)) = (self.task(), self.verb(index)) else { return };
+        let state = &self.run.steps[index];
+        let Some((token, region)) = state.attempt().map(|attempt| attempt.token).zip(state.region.clone())
+        else {
+            return;
+        };
+        if verb == Verb::Promote {
+            let is_accepted = self.announce_loss(&name, &task);
+            self.change_managed(&name, |record| record.begin_promotion(&region, is_accepted));
+        }
+        self.change_managed(&name, |record| record.begin_attempt(&region, token, verb));
+    }
+
+    /// Notes the effect of a step that the guard has completed without an agent.
+    pub(super) fn note_verb_done(&mut self, index: StepIndex) {
+        let Some((name, task)) = self.task() else { return };
+        let (now_ms, side) = (self.now_ms(), task.side.as_str());
+        let has_data = self.records().managed(&name).is_some_and(|service| service.file.has_data());
+        match self.verb(index) {
+            // The successor is judged by what both sides say after the fence.
+            Some(Verb::Fence) => self.change_managed(&name, |record| {
+                [&task.from, side].into_iter().for_each(|region| record.note_change(region, now_ms))
+            }),
+            Some(Verb::Promote) => {
+                let is_accepted = self.announce_loss(&name, &task);
+                self.change_managed(&name, |record| {
+                    record.begin_lineage(side, is_accepted);
+                    record.note_change(side, now_ms);
+                });
+            }
+            Some(Verb::Verify) if !has_data => self.change_managed(&name, |record| record.set_writer(side)),
+            _ => {}
+        }
+    }
+
+    /// Puts the loss into the timeline before it happens. True if it covers commits that other sides have.
+    fn announce_loss(&mut self, name: &str, task: &Task) -> bool {
+        let loss_ms = self.records().managed(name).and_then(|service| service.loss_ms(&task.side));
+        let loss = match loss_ms {
+            Some(0) => "nothing".to_owned(),
+            Some(ms) => format!("up to {} of writes", format(ms)),
+            None => "an unknown time of writes".to_owned(),
+        };
+        self.record(Event::NoteAdded {
+            author: SYSTEM_OPERATOR.to_owned(),
+            text: format!("{} loses {loss}", task.side),
+        });
+        let run = self.run.id.clone();
+        self.change_managed(name, |record| record.announce_loss(&run, loss_ms));
+        task.acceptance.is_some() || task.from == task.side && loss_ms != Some(0)
+    }
+
+    /// Fails a step whose outcome is unknown, because `status` will tell. An attempt that may still act stays with its agent.
+    pub(super) fn give_up_verb(&mut self, index: StepIndex) {
+        let Some(attempt) = self.run.steps[index].attempt().cloned() else { return };
+        let agent = &attempt.instance.agent;
+        let is_open = attempt.is_under_way()
+            && !attempt.idempotent
+            && self.agents.instance(&attempt.instance).is_some();
+        if !is_open {
+            self.end_attempt(index, Outcome::Unknown, None);
+        }
+        self.fail(
+            index,
+            attempt.reason_text().unwrap_or_else(|| format!("{agent} began it, and fell silent")),
+        );
+        if is_open {
+            self.agents.hold(&attempt.instance, attempt.token, &self.run.id, index, self.at.index);
+        }
+    }
+
+    /// Takes an attempt that was given up from its agent, which can no longer act on it.
+    pub(crate) fn release_verb(&mut self, index: StepIndex) {
+        let Some(attempt) = self.attempt(index) else { return };
+        attempt.gone = true;
+        let (instance, token) = (AgentInstance::clone(&attempt.instance), attempt.token);
+        self.end_attempt(index, Outcome::Unknown, None);
+        self.agents.release(&instance, token, self.at.index);
+    }
+
+    /// Notes the end of the run.
+    pub(super) fn end_task(&mut self, status: RunStatus) {
+        let Some((name, task)) = self.task() else { return };
+        let failed = self.run.steps_in(Status::Failed).next();
+        let attempt = failed.and_then(|index| self.run.steps[index].attempt());
+        let has_refused = failed.and_then(|index| self.verb(index)) == Some(Verb::Promote)
+            && attempt.is_none_or(|attempt| attempt.outcome == Some(Outcome::Failed) && !attempt.cut_short);
+        let printed = attempt.map_or("", |attempt| {
+            if attempt.stderr.trim().is_empty() { &attempt.stdout } else { &attempt.stderr }
+        });
+        let mut lines = Vec::from_iter(
+            printed.lines().map(str::trim).filter(|line| !line.is_empty()).rev().take(LAST_LINES),
+        );
+        lines.reverse();
+        let lines = lines.into_iter().map(|line| {
+            String::from_iter(line.chars().filter(|sign| !sign.is_control()).take(MAX_LINE_CHARS))
+        });
+        let failure = (status != RunStatus::Succeeded)
+            .then(|| Vec::from_iter(self.run.reason.clone().into_iter().chain(lines)).join("; "));
+        if let Some(loss_ms) =
+            task.loss_ms.filter(|loss_ms| !has_refused && (task.from != task.side || *loss_ms != Some(0)))
+        {
+            let objective_ms = self.records().managed(&name).and_then(|service| service.file.rpo_ms);
+            let (data, from, to) = (name.clone(), task.from, task.side);
+            self.record(Event::DataMoved {
+                data: data.clone(),
+                from: from.clone(),
+                to: to.clone(),
+                loss_ms,
+                objective_ms,
+            });
+            self.run.promotions.push(Promotion {
+                data,
+                from,
+                to,
+                loss_ms,
+                objective_ms,
+                loss_if_writing_ms: loss_ms,
+            });
+        }
+        let (run, now_ms) = (self.run.id.clone(), self.now_ms());
+        self.change_managed(&name, |record| record.end_task(&run, failure, now_ms));
+    }
+}

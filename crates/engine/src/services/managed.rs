@@ -1,0 +1,355 @@
+//! A managed service together with its lease and its agents. The guard, requests of people and the pilot all ask here.
+
+use baton_lease::{Lease, Progress};
+use baton_plan::duration::format;
+use baton_plan::managed::{Job, Managed};
+
+use crate::agents::state::Agent;
+use crate::log::{Moment, MoveCause, Stamp};
+use crate::managed::{Acceptance, ManagedState, Role, Standing, Task};
+use crate::services::leases::unprotected_address;
+use crate::services::moves::MoveState;
+use crate::services::standing::{Records, Regions};
+use crate::services::state::{Activity, Doubt, ServiceState, Services};
+
+/// An answer of `status` decides nothing once the next one is this late.
+const OVERDUE_MS: u64 = 5000;
+
+/// A managed service at one time.
+#[non_exhaustive]
+pub struct ManagedService<'a> {
+    /// Its name.
+    pub name: &'a str,
+    /// Its file.
+    pub file: &'a Managed,
+    /// Its record.
+    pub record: &'a ManagedState,
+    /// Its lease, if it has data.
+    pub lease: Option<&'a Lease>,
+    /// The time.
+    pub now: Stamp,
+    regions: Regions<'a>,
+}
+
+/// Why a side cannot become the writer now.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Obstacle {
+    /// Its agent is away.
+    NoAgent,
+    /// Its keeper is away, or cannot confirm a permit.
+    NoKeeper,
+    /// A step may still act on it.
+    Busy,
+    /// Its `status` has not answered.
+    NoAnswer,
+    /// It is stopped or starting.
+    NotRunning,
+    /// It would lose more than the objective. `None` if the loss is unknown.
+    Loss(Option<u64>),
+    /// Nothing can show that the writer has stopped answering clients.
+    NoFence,
+}
+
+impl ServiceState {
+    /// Its record as a managed service.
+    pub fn managed(&self) -> Option<&ManagedState> {
+        self.managed.as_deref()
+    }
+}
+
+impl Task {
+    /// The state of its run as a move. The guard, and not the queue, waits for the services that it needs.
+    pub(crate) fn as_move(&self, at: Moment, service: &str) -> Option<MoveState> {
+        (self.job == Job::Move).then(|| MoveState {
+            service: service.to_owned(),
+            from: Some(self.from.clone()),
+            to: Some(self.side.clone()),
+            cause: MoveCause::Request(at.index),
+            wait: None,
+            is_overridden: true,
+        })
+    }
+}
+
+impl<'a> Records<'a> {
+    pub(crate) fn managed(&self, name: &str) -> Option<ManagedService<'a>> {
+        let (service, record) = self.find(name)?;
+        let (file, lease, record) = (service.managed.as_deref()?, record.lease(), record.managed()?);
+        Some(ManagedService {
+            name: &service.about.name,
+            file,
+            record,
+            lease,
+            now: self.now,
+            regions: self.regions.clone(),
+        })
+    }
+
+    /// The managed service for which a plan was generated.
+    pub(crate) fn owner_of_plan(&self, plan: &str) -> Option<ManagedService<'a>> {
+        let (name, job) = Job::of_plan(plan)?;
+        self.managed(name).filter(|service| service.file.has_plan(job))
+    }
+}
+
+impl Services {
+    /// The service and the task of a run.
+    pub(crate) fn task<'a>(&self, plan: &'a str, run: &str) -> Option<(&'a str, &Task)> {
+        let (name, _) = Job::of_plan(plan)?;
+        Some((name, self.by_name.get(name)?.managed()?.tasks.get(run)?))
+    }
+
+    pub(crate) fn is_managed(&self, name: &str) -> bool {
+        self.by_name.get(name).is_some_and(|record| record.managed.is_some())
+    }
+
+    /// Changes the record of a managed service. The sides that other features read follow its writer.
+    pub(crate) fn change_managed(
+        &mut self,
+        at: Moment,
+        name: &str,
+        by: Option<&str>,
+        change: impl FnOnce(&mut ManagedState),
+    ) {
+        let Some(record) = self.get_mut(name) else { return };
+        let Some(managed) = record.managed.as_mut() else { return };
+        let before = digest(managed);
+        change(managed);
+        record.generation += u64::from(digest(managed) != before);
+        let writer = managed.writer.clone();
+        for region in Vec::from_iter(record.sides.keys().cloned()) {
+            let unknown = Activity::Unknown(Doubt::Restored { was_active: None });
+            let activity = writer.as_ref().map_or(unknown, |writer| Activity::of(*writer == region));
+            if record.sides[&region].activity != activity {
+                record.change(at, &region, by, |side| {
+                    side.activate(at);
+                    side.activity = activity;
+                });
+            }
+        }
+    }
+
+    /// Follows the file of a service. One that becomes managed keeps its active side.
+    pub(crate) fn register_managed(&mut self, at: Moment, name: &str, file: Option<&Managed>, is_new: bool) {
+        let Some(record) = self.get_mut(name) else { return };
+        let Some(file) = file else { return record.managed = None };
+        let mut standing = record.sides.iter().filter(|(_, side)| side.may_be_active());
+        let only = standing
+            .next()
+            .filter(|(_, side)| !is_new && side.activity == Activity::Active && standing.next().is_none());
+        let writer = only.filter(|_| record.managed.is_none()).map(|(region, _)| region.clone());
+        (record.outage, record.managed) = (None, record.managed.take().or(Some(Box::default())));
+        record.sides.values_mut().for_each(|side| (side.isolated_by, side.is_isolated) = (None, false));
+        let diverged = record.sides.iter_mut().filter_map(|(region, side)| {
+            std::mem::take(&mut side.history.has_own_writes).then(|| region.clone())
+        });
+        let diverged = Vec::from_iter(diverged);
+        self.change_managed(at, name, None, |managed| {
+            managed.register(file, at.stamp.time_ms);
+            writer.inspect(|writer| managed.set_writer(writer));
+            managed
+                .sides
+                .iter_mut()
+                .filter(|(region, _)| diverged.contains(region))
+                .for_each(|(_, side)| side.standing = Standing::Diverged);
+        });
+    }
+}
+
+/// The facts to which an order of the pilot is tied. Positions and times change all the time, and the guard checks them.
+fn digest(record: &ManagedState) -> impl PartialEq + use<> {
+    let sides = record.sides.values().map(|side| {
+        let answer = side
+            .status
+            .as_ref()
+            .filter(|_| side.failure.is_none())
+            .map(|status| (status.role, status.follows, status.commits));
+        (answer, side.is_current(), side.standing, side.is_whole, side.may_discard)
+    });
+    (
+        record.writer.clone(),
+        record.pause.is_some(),
+        Vec::from_iter(record.tasks.keys().cloned()),
+        Vec::from_iter(sides),
+    )
+}
+
+impl<'a> ManagedService<'a> {
+    /// The region of the writer.
+    pub fn writer(&self) -> Option<&'a str> {
+        self.record.writer.as_deref()
+    }
+
+    /// Whether it only waits for its keepers to open their ports.
+    pub fn is_being_deleted(&self) -> bool {
+        self.lease.is_some_and(|lease| lease.lasts_ms().is_none())
+    }
+
+    /// The agent of a side, if it has ever joined in that region.
+    pub fn agent(&self, region: &str) -> Option<&'a Agent> {
+        let agent = self.regions.agents.by_name.get(&self.file.side(region)?.agent);
+        agent.filter(|agent| agent.join.region == region)
+    }
+
+    /// Whether the agent of a side takes steps.
+    pub fn has_agent(&self, region: &str) -> bool {
+        self.agent(region).is_some_and(|agent| agent.live && !agent.is_drained())
+            && !self.is_declared_lost(region)
+    }
+
+    /// The lease, and the place of a side in it.
+    pub fn lease_of(&self, region: &str) -> Option<(&'a Lease, baton_lease::Side)> {
+        self.lease.and_then(|lease| Some((lease, lease.side_in(region)?)))
+    }
+
+    /// Whether the permit lets clients reach a side. Without a permit, nothing closes it.
+    pub fn is_open(&self, region: &str) -> bool {
+        self.lease_of(region).and_then(|(lease, side)| Some(lease.permit()?.opens(side))).unwrap_or(true)
+    }
+
+    /// Whether the keeper of a side is heard, and can confirm a permit.
+    pub fn has_keeper(&self, region: &str) -> bool {
+        self.lease_of(region)
+            .is_some_and(|(lease, side)| lease.keeper(side).is_some() && !lease.has_fault(side))
+    }
+
+    /// Whether a person has declared its region lost, or a step has turned all machines there off.
+    pub(crate) fn is_declared_lost(&self, region: &str) -> bool {
+        let Regions { lost, contacts, .. } = &self.regions;
+        let is_current =
+            |lost| contacts.is_still_declared(region, lost) && lost.at.index > self.regions.restored;
+        lost.get(region).is_some_and(|lost| lost.isolated_by.is_none() && is_current(lost))
+    }
+
+    /// The role of a side, if that is known now.
+    pub fn role(&self, region: &str) -> Option<Role> {
+        let side = self.record.sides.get(region).filter(|side| side.is_current())?;
+        if self.now.time_ms > side.answered_ms + self.file.interval_ms + OVERDUE_MS
+            || !self.agent(region)?.live
+        {
+            return None;
+        }
+        let is_silent = self
+            .lease_of(region)
+            .is_some_and(|(lease, own)| lease.keeper(own).is_some_and(|keeper| !keeper.is_listening));
+        match side.failure {
+            Some(_) => is_silent.then_some(Role::Stopped),
+            None => side.status.as_ref().map(|status| status.role),
+        }
+    }
+
+    /// Whether a side is the writer, and its present answer has all data that was ever seen.
+    pub fn is_whole(&self, region: &str) -> bool {
+        let side = self.record.sides.get(region).filter(|_| self.writer() == Some(region));
+        side.is_some_and(|side| side.is_whole && side.is_current() && side.failure.is_none())
+    }
+
+    /// Whether a side is a copy that receives the writer's commits.
+    pub fn follows(&self, region: &str) -> bool {
+        let side = self.record.sides.get(region).filter(|side| side.standing == Standing::Copy);
+        self.role(region) == Some(Role::Standby)
+            && side.and_then(|side| side.status.as_ref()).is_some_and(|status| status.follows)
+    }
+
+    /// The time of writes that a move to this side would lose at most, if the writer were fenced now.
+    pub fn loss_ms(&self, region: &str) -> Option<u64> {
+        let writer = self.writer()?;
+        let closed = self.record.sides.get(writer)?.closed.filter(|_| !self.has_gap(writer));
+        let stopped = self
+            .record
+            .history
+            .last_seen()
+            .filter(|_| self.role(writer) == Some(Role::Stopped) && self.is_whole(writer));
+        self.record.loss_ms(region, closed.or(stopped).unwrap_or(self.now))
+    }
+
+    /// Whether clients can reach a side past its keeper.
+    pub(crate) fn has_gap(&self, region: &str) -> bool {
+        let Some((lease, side)) = self.lease_of(region) else { return false };
+        (lease.coverage(side).has_gap() || self.unprotected_address(region).is_some())
+            && !lease.is_declared_off(side)
+    }
+
+    /// The host and the port of a side, if its keeper is heard and does not protect them.
+    pub(crate) fn unprotected_address(&self, region: &str) -> Option<String> {
+        let (lease, side) = self.lease_of(region)?;
+        unprotected_address(&self.file.side(region)?.values, lease.keeper(side)?)
+    }
+
+    /// Whether Baton can make sure that a side answers no client, without stopping it.
+    pub fn can_fence(&self, region: &str) -> bool {
+        let can_end = self
+            .lease_of(region)
+            .is_some_and(|(lease, side)| !matches!(lease.ending(side), Progress::Blocked(_)));
+        self.is_declared_lost(region)
+            || can_end && (!self.has_gap(region) || self.role(region) == Some(Role::Stopped))
+    }
+
+    /// Why a side cannot become the writer now without a person.
+    pub fn obstacle(&self, region: &str) -> Option<Obstacle> {
+        self.obstacle_despite(region, None)
+    }
+
+    pub(crate) fn obstacle_despite(&self, region: &str, acceptance: Option<Acceptance>) -> Option<Obstacle> {
+        let side = self.record.sides.get(region)?;
+        let loss_ms = self.loss_ms(region);
+        let is_accepted = acceptance.is_some_and(|Acceptance(position)| side.position() >= position);
+        Some(match self.role(region) {
+            _ if !self.has_agent(region) => Obstacle::NoAgent,
+            _ if side.is_changing() => Obstacle::Busy,
+            None => Obstacle::NoAnswer,
+            _ if !self.file.has_data() => return None,
+            _ if !self.has_keeper(region) => Obstacle::NoKeeper,
+            Some(Role::Stopped | Role::Starting) => Obstacle::NotRunning,
+            _ if !is_accepted && loss_ms.is_none_or(|ms| Some(ms) > self.file.rpo_ms) => {
+                Obstacle::Loss(loss_ms)
+            }
+            _ if self.writer().is_some_and(|writer| writer != region && !self.can_fence(writer)) => {
+                Obstacle::NoFence
+            }
+            _ => return None,
+        })
+    }
+
+    /// An obstacle as a sentence for people.
+    pub fn describe(&self, region: &str, obstacle: Obstacle) -> String {
+        let agent = self.file.side(region).map_or("", |side| &side.agent);
+        let failure = self.record.sides.get(region).and_then(|side| side.failure.as_ref());
+        match (obstacle, failure) {
+            (Obstacle::NoAgent, _) => format!("{region} has no agent {agent} that takes steps"),
+            (Obstacle::NoKeeper, _) => format!("{region} has no keeper that confirms the lease"),
+            (Obstacle::Busy, _) => format!("a step is changing {region}"),
+            (Obstacle::NoAnswer, Some((why, _))) => format!("`status` fails in {region}: {why}"),
+            (Obstacle::NoAnswer, None) => format!("`status` has not answered in {region}"),
+            (Obstacle::NotRunning, _) => {
+                format!("{region} is {}", self.role(region).map_or("not running", Role::word))
+            }
+            (Obstacle::Loss(None), _) => format!("it is unknown how much {region} would lose"),
+            (Obstacle::Loss(Some(ms)), _) => {
+                let rpo = format(self.file.rpo_ms.unwrap_or(0));
+                format!(
+                    "{region} would lose up to {} of writes, and the objective is {rpo}",
+                    format(ms.next_multiple_of(100))
+                )
+            }
+            (Obstacle::NoFence, _) => {
+                format!("Baton cannot make sure that {} takes no writes", self.writer().unwrap_or_default())
+            }
+        }
+    }
+
+    /// The command with which a person removes an obstacle.
+    pub fn remedy(&self, region: &str, obstacle: Obstacle) -> String {
+        let name = self.name;
+        match (obstacle, self.writer()) {
+            (Obstacle::Loss(_), Some(writer)) if writer == region || self.can_fence(writer) => {
+                format!("baton service move {name} --to {region} --accept-loss")
+            }
+            (Obstacle::Loss(_) | Obstacle::NoFence, Some(writer)) => {
+                format!("baton service set {name} {writer} inactive --reason \"its host is off\"")
+            }
+            (Obstacle::NoAgent, _) => "baton agent list".to_owned(),
+            _ => format!("baton service show {name}"),
+        }
+    }
+}

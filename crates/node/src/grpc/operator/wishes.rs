@@ -1,0 +1,79 @@
+//! What people ask of managed services: a pause, its end, a discard, or a move whatever it loses.
+
+use std::time::Duration;
+
+use baton_api::{SteerServiceRequest, SteerServiceResponse};
+use baton_engine::managed::Wish;
+use baton_engine::{Answer, Command, State};
+use baton_identity::accept::Caller;
+use baton_lease::Grant;
+use baton_plan::managed::Job;
+use baton_plan::since;
+use baton_storage::log::random_id;
+use tokio::time::{Instant, sleep};
+use tonic::Status;
+
+use super::{Handled, OperatorService, without_roles};
+
+/// How long a pause waits for its keeper and its runs.
+const PAUSE_TIMEOUT: Duration = Duration::from_secs(4);
+const POLL_INTERVAL: Duration = Duration::from_millis(25);
+
+impl OperatorService {
+    pub(super) async fn handle_steer_service(
+        &self,
+        request: SteerServiceRequest,
+        caller: &Caller,
+    ) -> Handled<SteerServiceResponse> {
+        self.require_leader()?;
+        let refusal = "this cluster manages no services yet: upgrade all members, then run `baton cluster upgrade finalize`";
+        self.require_version(since::MANAGED_SERVICES, refusal)?;
+        let SteerServiceRequest { request_id, operator, name, wish, region, reason } = request;
+        let region = region.trim().to_lowercase();
+        let wish = match wish.as_str() {
+            "pause" => Wish::Pause,
+            "resume" => Wish::Resume,
+            "discard" if reason.trim().is_empty() => {
+                return Err(Status::invalid_argument("a decision needs a reason; give it with `--reason`"));
+            }
+            "discard" => Wish::Discard(region),
+            "accept_loss" => Wish::AcceptLoss(region),
+            _ => {
+                return Err(Status::invalid_argument(
+                    "the wish must be `pause`, `resume`, `discard` or `accept_loss`",
+                ));
+            }
+        };
+        self.require_role(caller, "operator", Some(&Job::Move.plan(&name)))?;
+        let salt = random_id().map_err(|error| Status::internal(error.to_string()))?;
+        let (request, is_pause) = (without_roles(request_id, operator), wish == Wish::Pause);
+        let (revision, answer) =
+            self.propose(Command::Wish { request, service: name.clone(), wish, reason, salt }).await?;
+        let mut response = SteerServiceResponse { revision, ..SteerServiceResponse::default() };
+        if let Answer::Moves(moves) = answer {
+            response.moves = Some(self.move_list(moves.iter().map(|one| self.view_move(one)), revision)?);
+        }
+        let deadline = Instant::now() + PAUSE_TIMEOUT;
+        while is_pause && let Some(why) = self.cluster.read(|state| pending_pause(state, &name)) {
+            if Instant::now() >= deadline {
+                response.pending = why;
+                break;
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+        Ok(response)
+    }
+}
+
+/// Why the servers and keepers of a paused service cannot be stopped yet.
+fn pending_pause(state: &State, name: &str) -> Option<String> {
+    let service = state.managed(name, state.stamp)?;
+    if let Some(run) = service.record.tasks.keys().next() {
+        return Some(format!("{run} has not ended; wait for it, or run `baton run cancel {run}`"));
+    }
+    let (lease, permit) = service.lease.and_then(|lease| Some((lease, lease.permit()?)))?;
+    let is_safe = permit.grant == Grant::Revoked
+        || permit.grant == Grant::Untimed && lease.has_confirmed(permit.holder);
+    let holder = &lease.regions()[permit.holder];
+    (!is_safe).then(|| format!("the keeper in {holder} has not confirmed that its lease no longer runs out"))
+}

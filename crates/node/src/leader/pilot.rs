@@ -1,0 +1,128 @@
+//! Asks the sides of managed services for their `status`, and proposes what the pilot decides.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use baton_engine::effect::{Purpose, Query};
+use baton_engine::managed::{Order, Status};
+use baton_engine::{Command, Stamp, State};
+use baton_plan::params::ParamScope;
+use baton_storage::log::random_id;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, timeout};
+
+use crate::leader::propose::ProposeError;
+use crate::leader::questions::Lane;
+use crate::leader::term::LeaderTerm;
+
+/// The longest time between two rounds. An entry of the log begins the next one sooner.
+const ROUND_INTERVAL: Duration = Duration::from_millis(100);
+/// The leader rests for this many times as long as a round took, and at least for the shortest interval.
+const REST_FACTOR: u32 = 10;
+const MIN_ROUND_INTERVAL: Duration = Duration::from_millis(2);
+/// The pause after an order that was refused, or a question that got no answer.
+const RETRY_INTERVAL: Duration = Duration::from_millis(250);
+
+/// A service and one of its sides, or the service alone for its orders. Each has at most one task at a time.
+type Subject = (String, Option<String>);
+
+/// Steers all managed services while this coordinator leads.
+pub(super) async fn follow(term: &Arc<LeaderTerm>) {
+    let (mut busy, mut tasks) = (BTreeSet::<Subject>::new(), JoinSet::new());
+    let mut applied = term.cluster.machine().applied();
+    loop {
+        while let Some(Ok(subject)) = tasks.try_join_next() {
+            busy.remove(&subject);
+        }
+        let (began, now) = (Instant::now(), term.clock.now());
+        applied.borrow_and_update();
+        let names = term.cluster.read(managed_names);
+        for name in &names {
+            let (sides, orders) = term.cluster.read(|state| {
+                let sides = baton_pilot::due_sides(state, name, now).into_iter().map(str::to_owned);
+                let orders = baton_pilot::decide(state, name, now).map(|decision| decision.orders);
+                (Vec::from_iter(sides), orders.zip(state.service(name).map(|(_, record)| record.generation)))
+            });
+            for region in sides {
+                let (term, subject) = (Arc::clone(term), (name.clone(), Some(region.clone())));
+                if busy.insert(subject.clone()) {
+                    tasks.spawn(async move {
+                        if record_status(&term, &subject.0, region).await.is_none() {
+                            sleep(RETRY_INTERVAL).await;
+                        }
+                        subject
+                    });
+                }
+            }
+            let (term, subject) = (Arc::clone(term), (name.clone(), None));
+            if let Some((orders, generation)) = orders.filter(|(orders, _)| !orders.is_empty())
+                && busy.insert(subject.clone())
+            {
+                tasks.spawn(async move {
+                    steer(&term, &subject.0, generation, orders).await;
+                    subject
+                });
+            }
+        }
+        sleep((began.elapsed() * REST_FACTOR).max(if names.is_empty() {
+            RETRY_INTERVAL
+        } else {
+            MIN_ROUND_INTERVAL
+        }))
+        .await;
+        let _ = timeout(ROUND_INTERVAL, applied.changed()).await;
+    }
+}
+
+fn managed_names(state: &State) -> Vec<String> {
+    let managed = state.automations.services().filter(|service| service.managed.is_some());
+    managed.map(|service| service.about.name.clone()).collect()
+}
+
+async fn steer(term: &LeaderTerm, service: &str, generation: u64, orders: Vec<Order>) -> Option<()> {
+    let command = Command::Steer {
+        service: service.to_owned(),
+        generation,
+        orders: orders.clone(),
+        salt: random_id().ok()?,
+    };
+    match term.proposer.propose(command).await {
+        Ok(_) => tracing::info!(service, ?orders, "steers a service"),
+        Err(ProposeError::Rejected(baton_engine::Rejection::NotCurrent(_))) => return None,
+        Err(error) => tracing::warn!(service, ?orders, %error, "cannot steer a service"),
+    }
+    // An order that changes nothing yet, because it waits for a keeper, would otherwise be repeated at once.
+    if term
+        .cluster
+        .read(|state| state.service(service).is_some_and(|(_, record)| record.generation == generation))
+        && orders.iter().any(|order| !matches!(order, Order::Report(_)))
+    {
+        sleep(RETRY_INTERVAL).await;
+    }
+    Some(())
+}
+
+/// `None` if the agent has not answered. The pilot notices that by the age of the last answer.
+async fn record_status(term: &LeaderTerm, service: &str, region: String) -> Option<()> {
+    let asked = term.clock.now();
+    let (agent, query, has_data) = term.cluster.read(|state| status_query(state, service, &region, asked))?;
+    let answer = term.questions.query(Lane::Service, &agent, &query).await.ok()?;
+    let answer = match answer.exit_code {
+        _ if answer.succeeded => Status::parse(&answer.outputs, has_data),
+        Some(code) => Err(format!("it exited with code {code}: {}", answer.message)),
+        None => Err(answer.message),
+    };
+    let command = Command::RecordStatus { service: service.to_owned(), region, asked, answer };
+    term.proposer.propose(command).await.ok().map(drop)
+}
+
+fn status_query(state: &State, name: &str, region: &str, now: Stamp) -> Option<(String, Query, bool)> {
+    let service = state.managed(name, now)?;
+    let (side, status) = (service.file.side(region)?, &service.file.status);
+    let params = service.file.values(side, service.writer());
+    let query = Query::new(&status.command, Purpose::Perform, status.timeout_ms, |text| {
+        text.render(&ParamScope(&params))
+    });
+    Some((side.agent.clone(), query.ok()?.with_params(params).with_region(region), service.file.has_data()))
+}

@@ -1,0 +1,240 @@
+//! The facts about one managed service, in the words of the table.
+
+use std::collections::VecDeque;
+
+use baton_engine::managed::{Commits, EndedTask, Health, Role, SideState, Task};
+use baton_engine::services::ManagedService;
+use baton_engine::{Stamp, State};
+use baton_lease::{Health as Ports, Lease};
+use baton_plan::managed::Job;
+
+/// How long the primary may take to come back while a copy could take over.
+pub(crate) const MINUTE_MS: u64 = 60_000;
+const MAX_BACKOFF_MS: u64 = 30_000;
+/// Runs that begin within this time of each other's end are repetitions.
+const STREAK_GAP_MS: u64 = MAX_BACKOFF_MS + 10_000;
+/// Crashes and moves are counted over this time.
+const WINDOW_MS: u64 = 10 * MINUTE_MS;
+const MAX_IN_WINDOW: usize = 3;
+
+pub(crate) struct Facts<'a> {
+    pub(crate) state: &'a State,
+    pub(crate) service: ManagedService<'a>,
+    pub(crate) now_ms: u64,
+    /// Empty while it is not known.
+    pub(crate) writer: &'a str,
+}
+
+impl<'a> Facts<'a> {
+    pub(crate) fn of(state: &'a State, name: &str, now: Stamp) -> Option<Facts<'a>> {
+        let service = state.managed(name, now)?;
+        Some(Facts {
+            state,
+            now_ms: service.now.time_ms,
+            writer: service.writer().unwrap_or_default(),
+            service,
+        })
+    }
+
+    /// The regions of all sides, in the order of the file.
+    pub(crate) fn regions(&self) -> impl Iterator<Item = &'a str> + Clone + use<'a> {
+        self.service.file.sides.iter().map(|side| side.region.as_str())
+    }
+
+    pub(crate) fn others(&self) -> impl Iterator<Item = &'a str> + use<'a> {
+        let writer = self.writer;
+        self.regions().filter(move |region| *region != writer)
+    }
+
+    pub(crate) fn side(&self, region: &str) -> &'a SideState {
+        &self.service.record.sides[region]
+    }
+
+    pub(crate) fn has_data(&self) -> bool {
+        self.service.file.has_data()
+    }
+
+    pub(crate) fn is(&self, region: &str, role: Role) -> bool {
+        self.service.role(region) == Some(role)
+    }
+
+    /// For how long a side has had its role.
+    pub(crate) fn age_ms(&self, region: &str) -> u64 {
+        self.now_ms.saturating_sub(self.side(region).since_ms)
+    }
+
+    /// What the lease shows about the clients of a side.
+    pub(crate) fn ports(&self, region: &str) -> Ports {
+        self.service.lease_of(region).map(|(lease, side)| lease.health(side)).unwrap_or_default()
+    }
+
+    /// Whether it has data, and its keepers have no permit that counts.
+    pub(crate) fn lacks_permit(&self) -> bool {
+        self.has_data() && self.service.lease.and_then(Lease::permit).is_none()
+    }
+
+    pub(crate) fn holds_permit(&self, region: &str) -> bool {
+        self.service
+            .lease_of(region)
+            .is_some_and(|(lease, side)| lease.permit().is_some_and(|permit| permit.grants(side)))
+    }
+
+    /// Whether the agent of a side answers, and its keeper if it needs one.
+    pub(crate) fn answers(&self, region: &str) -> bool {
+        self.service.has_agent(region) && (!self.has_data() || self.service.has_keeper(region))
+    }
+
+    /// Whether clients reach the writer. `None` if Baton cannot tell.
+    pub(crate) fn serves(&self) -> Option<bool> {
+        match (self.ports(self.writer), self.service.role(self.writer)) {
+            (Ports::Closed | Ports::Following | Ports::RunOut | Ports::Down, _) => Some(false),
+            (_, Some(Role::Stopped | Role::Standby | Role::Starting)) => Some(false),
+            _ if self.service.record.is_promoting() => Some(false),
+            (Ports::Serving, _) | (Ports::Unwatched, Some(Role::Primary)) => Some(true),
+            _ => None,
+        }
+    }
+
+    /// Whether the writer must be replaced. Without data, a writer that nobody can ask is no risk.
+    pub(crate) fn is_down(&self) -> bool {
+        let is_gone = || !self.has_data() && self.service.agent(self.writer).is_none_or(|agent| !agent.live);
+        self.serves() == Some(false) || is_gone()
+    }
+
+    /// Whether the writer serves, and its own present answer says that it has all data.
+    pub(crate) fn is_sound(&self) -> bool {
+        self.serves() == Some(true)
+            && self.is(self.writer, Role::Primary)
+            && (!self.has_data() || self.service.is_whole(self.writer))
+    }
+
+    pub(crate) fn commits(&self) -> Option<Commits> {
+        self.is(self.writer, Role::Primary).then(|| self.side(self.writer).status.as_ref()?.commits)?
+    }
+
+    pub(crate) fn health(&self, is_flawless: bool) -> Health {
+        match self.serves() {
+            _ if self.service.record.pause.is_some() => Health::Paused,
+            Some(true) if self.commits() == Some(Commits::Blocked) => Health::Down,
+            Some(true) if is_flawless => Health::Serving,
+            Some(true) => Health::Degraded,
+            Some(false) => Health::Down,
+            None => Health::Unknown,
+        }
+    }
+
+    /// For how long the writer has not been known to serve.
+    pub(crate) fn outage_ms(&self) -> u64 {
+        let record = self.service.record;
+        let heard_ms = || match record.sides.get(self.writer) {
+            Some(writer) if writer.failure.is_none() => writer.answered_ms.max(writer.changed_ms),
+            Some(writer) => writer.failure.as_ref().map_or(0, |(_, since_ms)| *since_ms),
+            None => record.sides.values().map(|side| side.changed_ms).max().unwrap_or(0),
+        };
+        let since_ms =
+            record.down_since.map(|since| since.time_ms).or_else(|| self.serves().is_none().then(heard_ms));
+        since_ms.map_or(0, |since_ms| self.now_ms.saturating_sub(since_ms))
+    }
+
+    pub(crate) fn is_overdue(&self) -> bool {
+        self.outage_ms() >= MINUTE_MS
+    }
+
+    pub(crate) fn moving(&self) -> Option<&'a Task> {
+        self.state.managed_move(self.service.name).map(|(_, task)| task)
+    }
+
+    /// Whether a run or an attempt is at work on a side. `route` changes no server, so it holds up only itself.
+    pub(crate) fn is_busy(&self, region: &str, job: Job) -> bool {
+        let conflicts = |task: &Task| task.side == region && (task.job == Job::Route) == (job == Job::Route);
+        self.side(region).is_changing() || self.service.record.tasks.values().any(conflicts)
+    }
+
+    /// The latest runs of a job on a side that have repeated each other, the newest first.
+    pub(crate) fn streak(&self, job: Job, region: &str) -> Vec<&'a EndedTask> {
+        let running = self.service.record.tasks.values().find(|task| task.job == job && task.side == region);
+        let mut next_ms = running.map_or(self.now_ms, |task| task.began_ms);
+        let own = self.ended().iter().rev().filter(|one| one.task.job == job && one.task.side == region);
+        own.take_while(|one| {
+            std::mem::replace(&mut next_ms, one.task.began_ms) <= one.ended_ms + STREAK_GAP_MS
+        })
+        .collect()
+    }
+
+    /// Whether a run may begin now. Each repetition waits twice as long, also after a success that has not lasted.
+    pub(crate) fn is_due(&self, job: Job, region: &str) -> bool {
+        let mut streak = self.streak(job, region);
+        // Clients wait for this one.
+        if job == Job::Synchronize && self.commits() == Some(Commits::Blocked) {
+            streak = streak.into_iter().take_while(|one| one.failure.is_some()).collect();
+        }
+        let backoff_ms = (500_u64 << streak.len().min(8)).min(MAX_BACKOFF_MS);
+        self.service.file.has_plan(job)
+            && self.service.has_agent(region)
+            && !self.is_busy(region, job)
+            && streak.first().is_none_or(|last| self.now_ms >= last.ended_ms + backoff_ms)
+    }
+
+    pub(crate) fn has_just_failed(&self, job: Job, region: &str) -> bool {
+        self.streak(job, region).first().is_some_and(|last| last.failure.is_some())
+    }
+
+    fn ended(&self) -> &'a VecDeque<EndedTask> {
+        &self.service.record.ended
+    }
+
+    fn happens_often(&self, counts: impl Fn(&EndedTask) -> bool) -> bool {
+        let recent = self.ended().iter().filter(|one| self.now_ms < one.ended_ms + WINDOW_MS);
+        recent.filter(|one| counts(one)).count() >= MAX_IN_WINDOW
+    }
+
+    /// Whether Baton has moved the service three times in ten minutes.
+    pub(crate) fn is_flapping(&self) -> bool {
+        self.happens_often(|EndedTask { task, failure, .. }| {
+            task.job == Job::Move && task.is_automatic && task.from != task.side && failure.is_none()
+        })
+    }
+
+    /// Whether the writer has had its chance: a minute, one start that failed, or three crashes in ten minutes.
+    pub(crate) fn has_had_its_chance(&self) -> bool {
+        let is_restart = |one: &EndedTask| {
+            one.task.job == Job::Start && one.task.side == self.writer && one.task.from == self.writer
+        };
+        let is_restarting = self.is_busy(self.writer, Job::Start) || self.is(self.writer, Role::Starting);
+        let has_lost_data =
+            self.has_data() && self.is_running(self.writer) && !self.service.is_whole(self.writer);
+        self.is_overdue()
+            || has_lost_data && !self.service.record.is_promoting()
+            || !is_restarting
+                && !self.is(self.writer, Role::Primary)
+                && ([Job::Start, Job::Move].into_iter().any(|job| self.has_just_failed(job, self.writer))
+                    || self.happens_often(is_restart))
+    }
+
+    pub(crate) fn is_running(&self, region: &str) -> bool {
+        self.is(region, Role::Primary) || self.is(region, Role::Standby)
+    }
+
+    /// The side that could take over within the objective, and loses least. A writer that has lost data waits a minute for a copy.
+    pub(crate) fn successor(&self) -> Option<&'a str> {
+        let competes = self.has_data() && !self.service.is_whole(self.writer) && self.is_overdue();
+        let sides = self.others().chain(competes.then_some(self.writer));
+        let fit = sides
+            .filter(|region| self.service.file.beside.is_none() && self.service.obstacle(region).is_none());
+        fit.min_by_key(|region| (self.has_just_failed(Job::Move, region), self.service.loss_ms(region)))
+    }
+
+    /// A service that it needs, and that does not serve or is being moved.
+    pub(crate) fn missing_need(&self) -> Option<&'a str> {
+        let mut needs = self.state.service(self.service.name)?.0.needs.iter();
+        needs
+            .find(|need| self.state.serves(need) != Some(true) || self.state.is_moving(need))
+            .map(String::as_str)
+    }
+
+    /// The region in which the service named by `beside` serves, if this one has a side there.
+    pub(crate) fn beside(&self) -> Option<&'a str> {
+        let other = self.service.file.beside.as_ref().filter(|_| self.missing_need().is_none())?;
+        self.regions().find(|region| self.state.serves_in(other, region))
+    }
+}

@@ -1,0 +1,326 @@
+//! What is wrong with a managed service, and whether that needs a person. Each problem names the command that continues.
+
+use baton_engine::managed::{Commits, EndedTask, Question, Role, Standing};
+use baton_engine::services::Obstacle;
+use baton_lease::Health as Ports;
+use baton_plan::duration::format;
+use baton_plan::managed::Job;
+
+use crate::facts::Facts;
+
+/// How long Baton tries by itself before it calls a person.
+const PATIENCE_MS: u64 = 30_000;
+/// A job keeps failing after this many failures in a row, or after this many runs without a lasting effect.
+const MAX_FAILURES: usize = 4;
+const MAX_REPETITIONS: usize = 6;
+
+pub(crate) struct Finding {
+    pub(crate) question: Question,
+    pub(crate) needs_person: bool,
+}
+
+fn finding(needs_person: bool, text: String, next: impl Into<String>) -> Finding {
+    Finding { question: Question { text, next: next.into() }, needs_person }
+}
+
+/// The most urgent first.
+pub(crate) fn find(facts: &Facts<'_>) -> Vec<Finding> {
+    let (service, name) = (&facts.service, facts.service.name);
+    let keepers = facts.state.keeper_problems(name).into_iter().map(|problem| {
+        let heard = problem.region.as_ref().and_then(|region| service.lease_of(region));
+        let is_replaced = heard.is_some_and(|(lease, side)| {
+            lease.seen().keepers[side].is_some() && lease.keeper(side).is_none()
+        });
+        finding(is_replaced, problem.what, problem.next)
+    });
+    let mut all = Vec::new();
+    if service.is_being_deleted() {
+        all.push(finding(
+            false,
+            format!("{name} is deleted as soon as its keepers have opened their ports"),
+            show(facts),
+        ));
+    } else if let Some((operator, reason)) = &service.record.pause {
+        let reason = if reason.is_empty() { String::new() } else { format!(": {reason}") };
+        all.push(finding(
+            false,
+            format!("{operator} has paused {name}{reason}"),
+            format!("baton service resume {name}"),
+        ));
+        all.extend(facts.others().filter_map(|region| own_commits(facts, region)));
+        return all;
+    } else if facts.state.reconciliation.unconfirmed.is_some() {
+        let text = format!(
+            "Baton does nothing for {name} until it knows whether a coordinator was restored from an older copy"
+        );
+        all.push(finding(true, text, "baton cluster confirm-data current"));
+    } else if facts.writer.is_empty() {
+        all.push(no_writer(facts));
+    } else {
+        all.extend(outage(facts));
+        all.extend(facts.others().filter_map(|region| own_commits(facts, region)));
+        all.extend(facts.regions().filter_map(|region| failing_verb(facts, region)));
+        all.extend(
+            facts
+                .others()
+                .filter(|_| facts.serves() == Some(true))
+                .filter_map(|region| no_successor(facts, region)),
+        );
+        all.extend(while_serving(facts));
+    }
+    all.extend(keepers);
+    all
+}
+
+fn show(facts: &Facts<'_>) -> String {
+    format!("baton service show {}", facts.service.name)
+}
+
+/// A side in a few words.
+fn describe(facts: &Facts<'_>, region: &str) -> String {
+    let service = &facts.service;
+    match service.role(region) {
+        _ if !service.has_agent(region) => service.describe(region, Obstacle::NoAgent),
+        _ if facts.side(region).is_changing() => service.describe(region, Obstacle::Busy),
+        Some(role) if facts.side(region).failure.is_none() => format!("{region} is {}", role.word()),
+        _ => service.describe(region, Obstacle::NoAnswer),
+    }
+}
+
+fn no_writer(facts: &Facts<'_>) -> Finding {
+    let name = facts.service.name;
+    let sides = Vec::from_iter(facts.regions().map(|region| describe(facts, region))).join(", and ");
+    let text = format!("Baton cannot tell which side of {name} has the data that counts: {sides}");
+    let likely = facts.regions().find(|region| facts.holds_permit(region)).unwrap_or("REGION");
+    let next = if facts.has_data() {
+        format!("baton service set {name} {likely} active --reason \"…\"")
+    } else {
+        show(facts)
+    };
+    finding(facts.outage_ms() >= PATIENCE_MS, text, next)
+}
+
+fn outage(facts: &Facts<'_>) -> Option<Finding> {
+    let (service, name, writer) = (&facts.service, facts.service.name, facts.writer);
+    let is_late = facts.outage_ms() >= PATIENCE_MS;
+    if facts.serves() == Some(true) {
+        let text = format!("the commits of {name} in {writer} wait for a copy that is gone");
+        return (facts.commits() == Some(Commits::Blocked)).then(|| finding(is_late, text, show(facts)));
+    }
+    let has_lost_data = facts.has_data()
+        && facts.is_running(writer)
+        && !service.is_whole(writer)
+        && !service.record.is_promoting();
+    let cause = match facts.ports(writer) {
+        Ports::RunOut => format!("the lease of {writer} has run out"),
+        Ports::Unwatched | Ports::Unheard
+            if facts.has_data() && !service.has_keeper(writer) && service.role(writer).is_none() =>
+        {
+            format!("{writer} does not answer")
+        }
+        _ if has_lost_data => format!("{writer} lacks data that it had, or has another history"),
+        Ports::Down if facts.is(writer, Role::Primary) => {
+            format!("the keeper in {writer} finds no server on a port that it protects")
+        }
+        Ports::Closed | Ports::Following if facts.is(writer, Role::Primary) => format!("{writer} is closed"),
+        _ => describe(facts, writer),
+    };
+    let state = if facts.serves().is_some() { "is down" } else { "may be down" };
+    let failure =
+        [Job::Start, Job::Move].into_iter().find_map(|job| Some((job, last_failure(facts, job, writer)?)));
+    let is_failing = failure.as_ref().is_some_and(|(job, _)| keeps_failing(facts, *job, writer));
+    let text =
+        format!("{name} {state}: {cause}{}", failure.map(|(_, why)| format!(". {why}")).unwrap_or_default());
+    if let Some((run, _)) = facts.state.managed_move(name) {
+        return Some(finding(facts.is_overdue(), format!("{text}. {run} moves it"), show(facts)));
+    } else if facts.state.automations.off().is_some() {
+        return Some(finding(
+            is_late,
+            format!("{text}. Automation is off"),
+            "baton automation on --reason \"…\"",
+        ));
+    }
+    let (more, next, is_proposal) = match (facts.successor(), facts.others().next()) {
+        (Some(side), _) if facts.has_just_failed(Job::Move, side) => {
+            (last_failure(facts, Job::Move, side)?, show(facts), false)
+        }
+        (Some(side), _) => {
+            let loss = service
+                .loss_ms(side)
+                .map(|ms| format!(", and would lose up to {}", format(ms.next_multiple_of(100))))
+                .unwrap_or_default();
+            let need = facts
+                .missing_need()
+                .map(|need| format!(". It needs {need}, which does not serve yet"))
+                .unwrap_or_default();
+            let flag = if side == writer { " --accept-loss" } else { "" };
+            let is_hopeless = facts.is_down()
+                && (facts.has_had_its_chance()
+                    || !facts.answers(writer)
+                    || facts.ports(writer) == Ports::RunOut);
+            (
+                format!("{side} could take over{loss}{need}"),
+                format!("baton service move {name} --to {side}{flag}"),
+                is_hopeless && !service.file.is_automatic,
+            )
+        }
+        (None, Some(other)) if service.file.beside.is_none() => {
+            let has_data = |region: &str| facts.side(region).position().is_some() && facts.answers(region);
+            let best = if has_lost_data && !has_data(other) { writer } else { other };
+            // A person can accept the loss of a side that is stopped, because the move starts it.
+            let obstacle = match service.obstacle(best) {
+                Some(Obstacle::NotRunning)
+                    if has_data(best) && facts.side(best).standing != Standing::Copy =>
+                {
+                    Obstacle::Loss(None)
+                }
+                obstacle => obstacle.unwrap_or(Obstacle::Loss(service.loss_ms(best))),
+            };
+            (
+                format!("Baton does not fail over, because {}", service.describe(best, obstacle)),
+                service.remedy(best, obstacle),
+                false,
+            )
+        }
+        (None, _) => return Some(finding(is_late || is_failing, text, show(facts))),
+    };
+    Some(finding(is_late || is_failing || is_proposal, format!("{text}. {more}"), next))
+}
+
+fn discard(facts: &Facts<'_>, region: &str) -> String {
+    format!("baton service discard {} {region} --reason \"…\"", facts.service.name)
+}
+
+fn own_commits(facts: &Facts<'_>, region: &str) -> Option<Finding> {
+    let (side, name) = (facts.side(region), facts.service.name);
+    let text = || {
+        format!(
+            "{name} was a primary in {region} without the lease, so it may have commits that {} lacks. It stays closed until they are discarded",
+            facts.writer
+        )
+    };
+    (side.standing == Standing::Diverged && !side.may_discard)
+        .then(|| finding(true, text(), discard(facts, region)))
+}
+
+fn keeps_failing(facts: &Facts<'_>, job: Job, region: &str) -> bool {
+    let streak = facts.streak(job, region);
+    let failures = streak.iter().take_while(|one| one.failure.is_some() && one.task.is_automatic).count();
+    failures >= MAX_FAILURES || streak.len() >= MAX_REPETITIONS && job != Job::Move
+}
+
+fn last_failure(facts: &Facts<'_>, job: Job, region: &str) -> Option<String> {
+    let streak = facts.streak(job, region);
+    let EndedTask { run, failure, .. } = streak.first()?;
+    match failure {
+        Some(why) => Some(format!("{run} has failed in {region}: {why}")),
+        None => (streak.len() >= MAX_REPETITIONS).then(|| {
+            format!("{run} has succeeded in {region}, like the runs before it, but its effect does not last")
+        }),
+    }
+}
+
+/// A verb that fails on a side that is not yet as it should be.
+fn failing_verb(facts: &Facts<'_>, region: &str) -> Option<Finding> {
+    let (service, side, name) = (&facts.service, facts.side(region), facts.service.name);
+    if let Some((why, since_ms)) = side.failure.as_ref().filter(|_| service.has_agent(region)) {
+        return Some(finding(
+            facts.now_ms >= since_ms + PATIENCE_MS,
+            format!("`status` of {name} fails in {region}: {why}"),
+            show(facts),
+        ));
+    }
+    let is_unfinished = |job: &Job| match job {
+        Job::Route => service.record.routed.as_deref() != Some(region),
+        Job::Synchronize => facts.commits() != Some(Commits::Synchronous),
+        Job::Stop => !facts.is(region, Role::Stopped),
+        _ if facts.has_data() => !service.follows(region),
+        _ => facts.beside() == Some(region),
+    };
+    let jobs: &[Job] = match region == facts.writer {
+        true => &[Job::Route, Job::Synchronize],
+        false if facts.has_data() => &[Job::Follow, Job::Stop, Job::Start],
+        false => &[Job::Stop, Job::Move],
+    };
+    let (job, why) = jobs
+        .iter()
+        .filter(|job| is_unfinished(job))
+        .find_map(|job| Some((*job, last_failure(facts, *job, region)?)))?;
+    // `follow` may refuse to discard commits.
+    let may_have_commits = job == Job::Follow && !side.may_discard && side.position().is_some();
+    Some(finding(
+        keeps_failing(facts, job, region),
+        why,
+        if may_have_commits { discard(facts, region) } else { show(facts) },
+    ))
+}
+
+fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Finding> {
+    let (service, name) = (&facts.service, facts.service.name);
+    let is_timed = service.lease.is_some_and(|lease| lease.timer_ms().is_some());
+    let (why, next) = match service.obstacle(region) {
+        // The problems of keepers say more.
+        Some(Obstacle::NoKeeper) => return None,
+        Some(Obstacle::NoAgent) => {
+            (service.describe(region, Obstacle::NoAgent), service.remedy(region, Obstacle::NoAgent))
+        }
+        Some(Obstacle::NoFence) if facts.lacks_permit() => {
+            ("its keepers have no permit yet".to_owned(), show(facts))
+        }
+        Some(Obstacle::Loss(None)) if !service.follows(region) => {
+            (format!("{region} does not follow {}", facts.writer), show(facts))
+        }
+        Some(obstacle) => (service.describe(region, obstacle), show(facts)),
+        None if !facts.has_data() => return None,
+        None if !service.follows(region) => {
+            (format!("{region} does not follow {}", facts.writer), show(facts))
+        }
+        None if !is_timed => {
+            (format!("{} has not confirmed a lease that can run out", facts.writer), show(facts))
+        }
+        None => return None,
+    };
+    Some(finding(false, format!("{name} could not fail over to {region}: {why}"), next))
+}
+
+fn while_serving(facts: &Facts<'_>) -> Vec<Finding> {
+    let (service, name, writer) = (&facts.service, facts.service.name, facts.writer);
+    let mut all = Vec::new();
+    if facts.serves() != Some(true) {
+        return all;
+    }
+    if !service.has_agent(writer) {
+        all.push(finding(
+            false,
+            service.describe(writer, Obstacle::NoAgent),
+            service.remedy(writer, Obstacle::NoAgent),
+        ));
+    }
+    if service.file.has_plan(Job::Route) && service.record.routed.as_deref() != Some(writer) {
+        all.push(finding(
+            false,
+            format!("`route` has not pointed the clients of {name} at {writer} yet"),
+            show(facts),
+        ));
+    }
+    if facts.commits() == Some(Commits::Alone) {
+        all.push(finding(false, format!("the commits of {name} wait for no copy"), show(facts)));
+    }
+    if facts.state.automations.off().is_some() {
+        all.push(finding(
+            false,
+            format!("automation is off, so Baton would not recover {name}"),
+            "baton automation on --reason \"…\"",
+        ));
+    }
+    all.extend(
+        facts.state.missing_parts(name).into_iter().map(|problem| finding(false, problem.what, problem.next)),
+    );
+    if facts.is_flapping() {
+        let text = format!(
+            "{name} has failed over three times in ten minutes. It moves again only from a primary that is stopped or closed"
+        );
+        all.push(finding(true, text, format!("baton run list --plan {}", Job::Move.plan(name))));
+    }
+    all
+}

@@ -1,0 +1,54 @@
+//! What the leader observes for the pilot: when it asks `status`, and whether the permit may run out.
+
+use baton_engine::managed::{Role, Standing};
+use baton_engine::{Stamp, State};
+
+use crate::facts::Facts;
+
+/// The pause between two calls of `status` just after a change, while clients may be waiting.
+const QUICK_INTERVAL_MS: u64 = 300;
+const QUICK_FOR_MS: u64 = 10_000;
+
+/// The sides whose `status` should be asked now.
+pub fn due_sides<'a>(state: &'a State, name: &str, now: Stamp) -> Vec<&'a str> {
+    let Some(facts) = Facts::of(state, name, now) else { return Vec::new() };
+    let (service, record) = (&facts.service, facts.service.record);
+    let changes =
+        record.sides.values().map(|side| side.since_ms).chain(record.down_since.map(|since| since.time_ms));
+    let is_settled = facts.is_sound()
+        && facts.moving().is_none()
+        && service.lease.is_none_or(|lease| lease.timer_ms().is_some());
+    // A verb that keeps failing must not keep the hosts busy.
+    let is_repeating =
+        record.ended.back().is_some_and(|last| facts.streak(last.task.job, &last.task.side).len() > 2);
+    let is_quick = !is_settled
+        && (!is_repeating || facts.moving().is_some())
+        && changes.max().is_some_and(|ms| facts.now_ms < ms + QUICK_FOR_MS);
+    let is_due = |region: &&str| {
+        let side = facts.side(region);
+        let due_ms = match is_quick && side.failure.is_none() {
+            _ if !side.is_current() => side.changed_ms + 1,
+            true => side.answered_ms + QUICK_INTERVAL_MS,
+            false => (side.asked_ms + service.file.interval_ms).max(side.answered_ms + QUICK_INTERVAL_MS),
+        };
+        facts.now_ms >= due_ms && !side.is_changing() && service.agent(region).is_some_and(|agent| agent.live)
+    };
+    facts.regions().filter(is_due).collect()
+}
+
+/// Whether a side could take over without a person, apart from its keeper. Only then may the writer's permit run out.
+/// `None` if the service is not managed.
+pub fn can_take_over(state: &State, name: &str, region: &str, now: Stamp) -> Option<bool> {
+    let service = state.managed(name, now)?;
+    let side = service.record.sides.get(region)?;
+    // One late answer is no reason to change the permit. The loss grows meanwhile.
+    let is_standby =
+        side.failure.is_none() && side.status.as_ref().is_some_and(|status| status.role == Role::Standby);
+    Some(
+        service.record.pause.is_none()
+            && service.has_agent(region)
+            && side.standing == Standing::Copy
+            && is_standby
+            && service.loss_ms(region).is_some_and(|ms| Some(ms) <= service.file.rpo_ms),
+    )
+}

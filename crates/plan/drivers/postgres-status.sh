@@ -1,0 +1,86 @@
+. ./prelude.sh
+. ../drivers/postgres.sh
+
+# Sets `lineage`. Two promotions can choose the same timeline, so it includes the place at which that began.
+find_lineage() {
+  history=''
+  for file in "$data"/pg_wal/????????.history; do [ ! -r "$file" ] || history=$file; done
+  timeline=${history##*/} fork=0/0
+  [ -z "$history" ] || while read -r _ place _; do fork=${place:-$fork}; done <"$history"
+  timeline=${timeline:-1.history}
+  lineage=$1/$((0x${timeline%.history}))-${fork%/*}-${fork#*/}
+}
+
+# The end of the last whole record in the newest file of the log.
+end_of_log() {
+  segment=$(control 'Bytes per WAL segment')
+  log_files | sort -k1,1n -k2,2 | tail -n 2 | while read -r start name; do
+    found=$(as env LC_ALL=C "$bin/pg_waldump" -r Gin "$data/pg_wal/$name" 2>&1 >/dev/null | sed -En 's,.* at ([0-9A-F]+/[0-9A-F]+).*,\1,p' | tail -n 1)
+    if [ -n "$found" ]; then lsn_bytes "$found"; else echo "$start"; fi
+  done | sort -n | tail -n 1
+}
+
+report_from_files() {
+  system=$(control 'Database system identifier' 2>/dev/null)
+  position=$([ -z "$system" ] || end_of_log)
+  [ -z "$position" ] || { find_lineage "$system"; output "position=$position" "lineage=$lineage"; }
+  output "role=$1"
+  exit
+}
+
+[ -r "$data" ] || [ ! -e "$data" ] || refuse "the user $(id -un) cannot read $data; run the agent as root or as $owner"
+# A rebuild that has not finished leaves no data that counts.
+if [ ! -f "$data/PG_VERSION" ] || [ -d "$data.baton-rebuild" ] || [ -d "$BATON_PARAM_SCRATCH/baton$(printf %s "$data" | tr / -).baton-rebuild" ]; then
+  output role=stopped
+  exit
+fi
+pid='' socket='' state=''
+[ ! -r "$data/postmaster.pid" ] || { read -r pid; read -r _; read -r _; read -r _; read -r socket; read -r _; read -r _; read -r state; } <"$data/postmaster.pid" || :
+if [ -z "$pid" ] || ! [ "/proc/$pid/cwd" -ef "$data" ]; then
+  server_runs || { require_visible_server; report_from_files stopped; }
+fi
+case $state in
+  ready | standby) ;;
+  # Only the archiver is left after the last record.
+  stopping) if [ "$(control 'Database cluster state')" = "shut down" ]; then report_from_files stopped; fi; output role=starting; exit ;;
+  *) output role=starting; exit ;;
+esac
+[ ! -e "$data/promote" ] || { output role=starting; exit; }
+
+sql="SELECT pg_is_in_recovery(), system_identifier,
+  CASE WHEN pg_is_in_recovery() THEN greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) ELSE pg_current_wal_flush_lsn() END - '0/0',
+  (SELECT sender_host FROM pg_stat_wal_receiver WHERE status = 'streaming'),
+  CASE WHEN current_setting('synchronous_standby_names') = '' THEN
+      CASE WHEN :'a' = 'true' OR current_setting('baton.synchronous_standby_names', true) <> '' THEN 'alone' END
+    WHEN :'b' = 'true' AND (NOT EXISTS (SELECT FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum'))
+      OR EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query_start < now() - interval '3s') AND NOT EXISTS
+        (SELECT FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum') AND reply_time > now() - interval '3s')) THEN 'blocked'
+    WHEN current_setting('synchronous_commit') IN ('on', 'remote_apply') AND NOT EXISTS
+        (SELECT FROM pg_db_role_setting, unnest(setconfig) setting WHERE setting ~* '^synchronous_commit=' AND setting !~* '=(on|true|yes|1|remote_apply)\$')
+      AND (SELECT count(*) FROM pg_stat_replication WHERE sync_state <> 'async') <= 1 AND '$BATON_PARAM_STANDBYS' = '' THEN 'synchronous' END
+  FROM pg_control_system()"
+ask() { run_sql "$1 connect_timeout=3" "$sql" "$BATON_PARAM_SYNCHRONOUS" "$BATON_PARAM_COMMIT_ALONE" 2>&1; }
+# A closed side resets TCP.
+if [ -z "$socket" ] || ! row=$(ask "host='$socket' port=$port user='$user'"); then
+  row=$(ask "$(conninfo "$host" "$port")") || {
+    case $row in *'Connection refused'* | *'Connection reset'* | *'too many clients'*) ;; *) echo "$row" >&2; exit 1 ;; esac
+    ! server_processes | grep -q 'walreceiver.*streaming' || output follows=true
+    if [ -e "$data/standby.signal" ]; then report_from_files standby; else report_from_files primary; fi
+  }
+fi
+IFS='|' read -r is_standby system position source commits <<END
+$row
+END
+if [ "$is_standby" = f ]; then
+  role=primary
+elif [ ! -e "$data/standby.signal" ]; then
+  # A promotion removes the file before it ends the recovery, and a restore to a point in time has none.
+  output role=starting
+  exit
+else
+  role=standby commits=''
+  # After a start, the server knows only how much it has replayed.
+  [ -n "$source" ] || position=$(printf '%s\n' "$position" "$(end_of_log)" | sort -n | tail -n 1)
+fi
+find_lineage "$system"
+output "role=$role" "position=$position" "lineage=$lineage" "follows=$source" "commits=$commits"

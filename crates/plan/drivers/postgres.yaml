@@ -1,0 +1,83 @@
+# The driver `postgres`. Its scripts read these values from their environment.
+params:
+  port: {type: integer, min: 1, max: 65535, default: 5432, description: "The port of the server."}
+  data: {type: string, pattern: "(/.+)?", default: "", description: "The data directory, such as /srv/postgres. Default: the package's directory for the port."}
+  bin: {type: string, pattern: "(/.+)?", default: "", description: "The directory with pg_ctl, such as /usr/pgsql-17/bin. Default: the package's programs for the data."}
+  user: {type: string, pattern: '\S+', default: postgres, description: "A superuser of the database that may connect for replication, such as postgres."}
+  password: {type: string, pattern: "((env|file):.+)?", default: "", description: "Where the agents read the password: env:NAME or file:PATH."}
+  tls: {type: string, pattern: "(host|.*[/.].*)?", default: "", description: "To require TLS: a PEM file with the servers' CA, such as /etc/ssl/db-ca.pem, or `host` for the CAs of the agent's host."}
+  owner: {type: string, pattern: '[\w.-]+', default: postgres, description: "The user who owns the server, for agents that run as root."}
+  scratch: {type: string, pattern: "/.*", default: /var/tmp, description: "Where a drill puts its copy of the database, such as /var/tmp."}
+  synchronous: {type: boolean, default: false, description: "Whether commits wait for the standby while it streams."}
+  commit-alone: {type: boolean, default: true, description: "Whether a synchronous pair commits without a standby that is gone."}
+  lose-slots: {type: boolean, default: false, description: "Whether a planned move may lose logical replication slots."}
+  delete: {type: string, enum: [afterwards, first], default: afterwards, description: "When a new copy replaces the old content: `afterwards`, or `first`, which needs no room for both."}
+  standbys: {type: list, pattern: '[\w.:-]+:[0-9]{1,5}', default: "", description: "Further standbys that follow the primary, each HOST:PORT, such as db.north.example.com:5432."}
+onlyWith: {route: standbys}
+commands:
+  status:
+    run:
+      - sh
+      - -euc
+      - !include postgres-status.sh
+      - postgres-status
+    secrets: &secrets {PGPASSWORD: "${params.password}"}
+  start:
+    run:
+      - sh
+      - -euc
+      - !include postgres-start.sh
+      - postgres-start
+    timeout: 12h
+  stop:
+    run:
+      - sh
+      - -euc
+      - !include postgres-stop.sh
+      - postgres-stop
+    timeout: 1h
+  promote:
+    run:
+      - sh
+      - -euc
+      - !include postgres-promote.sh
+      - postgres-promote
+    secrets: *secrets
+    timeout: 12h
+  follow:
+    run:
+      - sh
+      - -euc
+      - !include postgres-follow.sh
+      - postgres-follow
+    secrets: *secrets
+  prepare:
+    run:
+      - sh
+      - -euc
+      - !include postgres-prepare.sh
+      - postgres-prepare
+    secrets: *secrets
+    timeout: 30m
+  rehearse:
+    run:
+      - sh
+      - -euc
+      - !include postgres-rehearse.sh
+      - postgres-rehearse
+    secrets: *secrets
+  synchronize:
+    run:
+      - sh
+      - -euc
+      - !include postgres-synchronize.sh
+      - postgres-synchronize
+    secrets: *secrets
+    timeout: 30s
+  route:
+    run:
+      - sh
+      - -fuc
+      - !include postgres-route.sh
+      - postgres-route
+    secrets: *secrets

@@ -1,0 +1,127 @@
+//! Reads a service with `sides`. Its regions, limits, lease and plans follow from them.
+
+mod drivers;
+mod plans;
+mod sides;
+mod verbs;
+
+use std::collections::BTreeSet;
+
+use self::drivers::Driver;
+use self::verbs::Verbs;
+use super::service::{self, MIN_INTERVAL_MS};
+use crate::automation::About;
+use crate::check::field::{Field, optional};
+use crate::check::fields::Fields;
+use crate::check::values::{is_name, read_duration, read_duration_or_zero, read_keyword, read_name};
+use crate::duration::format;
+use crate::keys::{MANAGED_OBJECTIVES, SERVICE_SPEC};
+use crate::managed::{Job, Managed, ManagedSide};
+use crate::service::Service;
+
+/// The keys that only a service with `sides` has.
+pub(super) const KEYS: [&str; 8] =
+    ["sides", "uses", "commands", "with", "failover", "objectives", "beside", "every"];
+const DERIVED_KEYS: [&str; 7] = ["regions", "active", "limits", "move", "join", "data", "check"];
+const DEFAULT_LEASE_MS: u64 = 5000;
+const DEFAULT_RPO_MS: u64 = 30_000;
+const DEFAULT_INTERVAL_MS: u64 = 2000;
+const MAX_INTERVAL_MS: u64 = 60_000;
+/// The margin of the lease, and an election.
+const FENCE_DELAY_MS: u64 = 3000;
+
+pub(super) fn read(spec: Field<'_>, about: Option<About>) -> Option<Service> {
+    let fields = spec.fields(&SERVICE_SPEC)?;
+    for field in DERIVED_KEYS.into_iter().filter_map(|key| fields.get(key)) {
+        let message = format!("{} is not allowed beside `sides`, because Baton derives it", field.name());
+        field.report_at_key(message, format!("remove {}", field.name()));
+    }
+    let name = about.as_ref().map(|about| about.name.as_str());
+    if name.is_some_and(|name| !is_name(&Job::Synchronize.plan(name))) {
+        fields.report("the name is too long for the plans of the service", "shorten `metadata.name`");
+    }
+    let words = [("automatic", true), ("ask", false)];
+    let is_automatic = optional(fields.get("failover").map(|field| read_keyword(field, &words)));
+    let interval_ms = fields.get("every").map_or(Some(DEFAULT_INTERVAL_MS), interval);
+    let mut needs = service::needs(&fields, name)?;
+    let beside = optional(fields.get("beside").map(|field| service::other_service(field, name)))?;
+    needs.extend(beside.clone().filter(|beside| !needs.contains(beside)));
+
+    let driver = optional(fields.get("uses").map(Driver::find))?;
+    let has_data = driver.is_some()
+        || fields.get("commands").is_some_and(|commands| commands.node.child_node("promote").is_some());
+    let sides = sides::read(&fields, driver.as_ref(), has_data)?;
+    let verbs = Verbs::read(&fields, driver.as_ref(), &sides)?;
+    let (lease_ms, rpo_ms) = protection(&fields, &sides, has_data, interval_ms?)?.unzip();
+
+    let about = about?;
+    let managed = Managed {
+        status: verbs.status(&about.name)?,
+        interval_ms: interval_ms?,
+        plans: plans::generate(&about, &sides, &verbs, lease_ms),
+        is_automatic: is_automatic?.unwrap_or(false),
+        sides,
+        rpo_ms,
+        beside,
+    };
+    let regions = Vec::from_iter(managed.sides.iter().map(|side| side.region.clone()));
+    Some(Service {
+        move_plan: Some(Job::Move.plan(&about.name)),
+        about,
+        active: BTreeSet::from_iter(regions.first().cloned()),
+        regions,
+        at_most: Some(1),
+        at_least: None,
+        data: Vec::new(),
+        check: None,
+        lease_ms,
+        join_plan: None,
+        needs,
+        managed: Some(Box::new(managed)),
+    })
+}
+
+fn interval(field: Field<'_>) -> Option<u64> {
+    let interval_ms =
+        Some(read_duration(field)?).filter(|ms| (MIN_INTERVAL_MS..=MAX_INTERVAL_MS).contains(ms));
+    interval_ms.or_else(|| field.refuse("`status` runs every 1s to 1m", "write `every: 2s`"))
+}
+
+/// The length of the lease and the objective, if the service has data.
+fn protection(
+    fields: &Fields<'_>,
+    sides: &[ManagedSide],
+    has_data: bool,
+    interval_ms: u64,
+) -> Option<Option<(u64, u64)>> {
+    if !has_data {
+        for field in ["lease", "objectives"].into_iter().filter_map(|key| fields.get(key)) {
+            let message = format!("{} is only for a service with data", field.name());
+            field.report_at_key(message, "remove it, or add the commands `promote` and `follow`");
+        }
+        return Some(None);
+    }
+    if let Some(field) = fields.get("beside").filter(|field| read_name(*field).is_some()) {
+        field
+            .report_at_key("a service with data cannot be `beside` another", "write `needs: [NAME]` instead");
+    }
+    let lease_ms = fields.get("lease").map_or(Some(DEFAULT_LEASE_MS), |field| service::lease(field, true))?;
+    let is_synchronous =
+        sides.iter().all(|side| side.values.get("synchronous").is_some_and(|value| value == "true"));
+    let objectives = fields.get("objectives");
+    let given = objectives.map(|field| read_duration_or_zero(field.fields(&MANAGED_OBJECTIVES)?.get("rpo")?));
+    let rpo_ms = optional(given)?.unwrap_or(if is_synchronous { 0 } else { DEFAULT_RPO_MS });
+    // A primary that is cut off writes until its lease ends, and the copy was last compared with it before that.
+    let least_ms = lease_ms + FENCE_DELAY_MS + 2 * interval_ms;
+    if rpo_ms < least_ms && !is_synchronous {
+        let field = objectives.or(fields.get("every")).or(fields.get("lease"))?;
+        let (least, rpo) = (format(least_ms), format(rpo_ms));
+        let message =
+            format!("a failover can lose {least} with this `lease` and `every`, and the objective is {rpo}");
+        return field.refuse(
+            message,
+            format!("write `objectives: {{rpo: {least}}}`, or `synchronous: true` under `with`"),
+        );
+    }
+    Some(Some((lease_ms, rpo_ms)))
+}

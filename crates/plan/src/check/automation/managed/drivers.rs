@@ -1,0 +1,31 @@
+//! The built-in drivers. A driver is a file with `params`, and with the `commands` that a user would otherwise write.
+
+use crate::check::field::Field;
+use crate::check::param;
+use crate::check::report::Diagnostics;
+use crate::check::values::read_keyword;
+use crate::document::{self, Node};
+use crate::plan::Param;
+
+const DRIVERS: [(&str, &str); 1] =
+    [("postgres", include_str!(concat!(env!("OUT_DIR"), "/drivers/postgres.yaml")))];
+
+pub(super) struct Driver {
+    pub(super) params: Vec<Param>,
+    file: Node,
+}
+
+impl Driver {
+    /// The driver that `uses` names.
+    pub(super) fn find(uses: Field<'_>) -> Option<Driver> {
+        let file = document::parse(read_keyword(uses, &DRIVERS)?).ok()?;
+        let params = param::read(Field::top(file.child_node("params")?, &Diagnostics::default()));
+        Some(Driver { params, file })
+    }
+
+    /// One of its commands. `has_value` says whether a parameter is given, because `onlyWith` can require that.
+    pub(super) fn command(&self, verb: &str, has_value: impl Fn(&str) -> bool) -> Option<&Node> {
+        let needed = self.file.child_node("onlyWith").and_then(|verbs| verbs.child_node(verb)?.text());
+        self.file.child_node("commands")?.child_node(verb).filter(|_| needed.is_none_or(has_value))
+    }
+}

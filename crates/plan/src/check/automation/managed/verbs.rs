@@ -1,0 +1,197 @@
+//! Reads the verbs of `commands` or of a driver. Each is checked as a step template, with its positions in the file.
+
+use std::collections::BTreeMap;
+
+use super::drivers::Driver;
+use super::sides::GIVEN;
+use crate::check::field::Field;
+use crate::check::fields::Fields;
+use crate::check::report::Diagnostics;
+use crate::check::step_template;
+use crate::document::{Key, Node, Position, Value};
+use crate::fault::Fault;
+use crate::keys::{COMMANDS, SECRET_COMMAND, STEP_TEMPLATE, VERB};
+use crate::managed::{COMMITS, DISCARD, ManagedSide};
+use crate::plan::{Action, Command, Probe};
+use crate::problem::Problem;
+use crate::reference::{Reference, Template};
+use crate::review;
+use crate::template::StepTemplate;
+
+/// The parameters that `status` gets beside the values of its side.
+const OF_STATUS: [&str; 3] = ["region", "primary-host", "primary-port"];
+
+/// The verbs of a service, by name.
+pub(super) struct Verbs(BTreeMap<&'static str, StepTemplate>);
+
+impl Verbs {
+    pub(super) fn read(fields: &Fields<'_>, driver: Option<&Driver>, sides: &[ManagedSide]) -> Option<Verbs> {
+        let Some(place) = fields.get("commands").or(fields.get("uses")) else {
+            fields.report(
+                "the service has neither `uses` nor `commands`",
+                "add `uses: postgres`, or `commands: {status: …, start: …, stop: …}`",
+            );
+            return None;
+        };
+        let own = if fields.has("commands") { Some(place.fields(&COMMANDS)?) } else { None };
+        let has_value = |name: &str| {
+            sides.iter().any(|side| side.values.get(name).is_some_and(|value| !value.is_empty()))
+        };
+        let mut verbs = BTreeMap::new();
+        for name in COMMANDS.keys.iter().map(|key| key.name) {
+            let read = match (
+                own.as_ref().and_then(|own| own.get(name)),
+                driver.and_then(|driver| driver.command(name, has_value)),
+            ) {
+                (None, None) => continue,
+                (Some(field), Some(_)) => {
+                    field.report_at_key(
+                        format!("the driver has its own `{name}`"),
+                        "remove it, or remove `uses`",
+                    );
+                    None
+                }
+                (Some(field), None) if field.is_mapping() && field.fields(&VERB).is_none() => None,
+                (Some(field), None) => template(name, field.node, sides, field),
+                (None, Some(node)) => template(name, node, sides, place),
+            };
+            verbs.insert(name, read);
+        }
+        let has = |name: &str| verbs.contains_key(name) || own.as_ref().is_some_and(|own| own.has(name));
+        let is_synchronous =
+            sides.iter().any(|side| side.values.get("synchronous").is_some_and(|value| value == "true"));
+        let has_data = is_synchronous
+            || ["promote", "follow", "prepare", "rehearse", "synchronize"].into_iter().any(has);
+        let needed = [
+            ("status", true),
+            ("start", true),
+            ("stop", true),
+            ("promote", has_data),
+            ("follow", has_data),
+            ("synchronize", is_synchronous),
+        ];
+        let missing = Vec::from_iter(needed.into_iter().filter(|(name, is_needed)| *is_needed && !has(name)));
+        for key in missing.iter().filter_map(|(name, _)| COMMANDS.key(name)) {
+            place.report_at_key(format!("`commands` has no `{}`", key.name), format!("add it. {}", key.doc));
+        }
+        let verbs = verbs.into_iter().map(|(name, verb)| Some((name, verb?))).collect::<Option<_>>();
+        verbs.filter(|_| missing.is_empty()).map(Verbs)
+    }
+
+    /// A verb whose process has the variables of a managed service.
+    pub(super) fn get(&self, name: &str, service: &str, more: &[(&str, &str)]) -> Option<StepTemplate> {
+        let mut verb = self.0.get(name)?.clone();
+        let params = verb.params.iter().map(|param| param.name.as_str());
+        let shown =
+            params.filter(|name| *name == "port" || *name != "region" && GIVEN.contains(name)).map(|name| {
+                (
+                    format!("BATON_{}", name.to_uppercase().replace('-', "_")),
+                    Template::of(Reference::Param(name.into())),
+                )
+            });
+        let fixed = [("BATON_SERVICE", service)].into_iter().chain(more.iter().copied());
+        let variables =
+            shown.chain(fixed.map(|(name, value)| (name.to_owned(), Template::literal(value)))).collect();
+        if let Action::Command(command) = verb.work.action {
+            verb.work.action = Action::Command(with_variables(command, variables));
+        }
+        Some(verb)
+    }
+
+    pub(super) fn status(&self, service: &str) -> Option<Probe> {
+        self.get("status", service, &[]).and_then(as_probe)
+    }
+}
+
+pub(super) fn as_probe(verb: StepTemplate) -> Option<Probe> {
+    let Action::Command(command) = verb.work.action else { return None };
+    Some(Probe { command, timeout_ms: verb.work.timeout_ms })
+}
+
+pub(super) fn with_variables(command: Command, mut variables: Vec<(String, Template)>) -> Command {
+    match command {
+        Command::Native(_) => command,
+        Command::Secretive { run, secrets } => {
+            Command::Secretive { run: Box::new(with_variables(*run, variables)), secrets }
+        }
+        Command::Placed { run, env, workdir, user } => {
+            variables.extend(env);
+            Command::Placed { run, env: variables, workdir, user }
+        }
+        Command::Shell(_) | Command::Argv(_) => {
+            Command::Placed { run: Box::new(command), env: variables, workdir: None, user: None }
+        }
+    }
+}
+
+/// Checks a verb, and reports its problems under `place`.
+fn template(name: &str, verb: &Node, sides: &[ManagedSide], place: Field<'_>) -> Option<StepTemplate> {
+    let (document, report) = (as_template(name, verb, sides), Diagnostics::default());
+    let read =
+        Field::top(&document, &report).fields(&STEP_TEMPLATE).and_then(|top| step_template::read(&top));
+    let mut problems = Vec::from_iter(report.finish().err().into_iter().flatten().map(
+        |Problem { line, column, message, help, .. }| (Position { line, column }, Fault::new(message, help)),
+    ));
+    let template = read.map(|(template, written)| {
+        // A shell would fail at `${params.port}` only when it matters.
+        let findings = review::review_template(&step_template::as_plan(&template), written).into_iter();
+        let unfilled = findings.filter(|finding| finding.code == review::UNFILLED);
+        problems.extend(unfilled.map(|finding| (verb.at, Fault::new(finding.message, finding.help))));
+        template
+    });
+    problems.into_iter().for_each(|(at, fault)| place.diagnostics.add(&place.path, at, fault));
+    template
+}
+
+fn as_template(name: &str, verb: &Node, sides: &[ManagedSide]) -> Node {
+    let node = |value: Value| Node { at: verb.at, value };
+    let text = |text: &str| node(Value::Text(text.to_owned()));
+    let entry = |name: &str, value: Node| (Key { at: verb.at, name: name.to_owned() }, value);
+    let map = |entries: Vec<(Key, Node)>| node(Value::Map(entries));
+
+    let mut spec = match &verb.value {
+        Value::Map(entries) => {
+            let known = entries.iter().filter(|(key, _)| VERB.key(&key.name).is_some()).cloned();
+            let (mut process, mut others): (Vec<_>, Vec<_>) =
+                known.partition(|(key, _)| SECRET_COMMAND.key(&key.name).is_some());
+            if !process.is_empty() {
+                match others.extract_if(.., |(key, _)| key.name == "command").next() {
+                    Some((_, Node { value: Value::Map(inner), .. })) => process.extend(inner),
+                    command => process.extend(command.map(|(_, run)| entry("run", run))),
+                }
+                others.push(entry("command", map(process)));
+            }
+            others
+        }
+        _ => vec![entry("command", verb.clone())],
+    };
+    if verb.child_node("timeout").is_none() {
+        let timeout = match name {
+            "status" => "10s",
+            "follow" | "rehearse" => "12h",
+            _ => "5m",
+        };
+        spec.push(entry("timeout", text(timeout)));
+    }
+    // An agent asks before it begins any other verb, so the cluster knows which attempts can act.
+    let only_reads = matches!(name, "status" | "prepare" | "rehearse");
+    spec.push(entry("idempotent", node(Value::Bool(only_reads, only_reads.to_string()))));
+    let given: &[&str] = match name {
+        "follow" => &[DISCARD],
+        "synchronize" => &[COMMITS],
+        "prepare" | "route" => &["standby-host", "standby-port"],
+        _ => &[],
+    };
+    let own = sides.iter().take(1).flat_map(|side| side.values.keys().map(String::as_str));
+    let params = own.chain(OF_STATUS).chain(given.iter().copied());
+    spec.push(entry(
+        "params",
+        map(params.map(|name| entry(name, map(vec![entry("type", text("string"))]))).collect()),
+    ));
+    map(vec![
+        entry("apiVersion", text("baton/v1")),
+        entry("kind", text("StepTemplate")),
+        entry("metadata", map(vec![entry("name", text(name))])),
+        entry("spec", map(spec)),
+    ])
+}

@@ -1,0 +1,90 @@
+//! The keys of a service with `sides`.
+
+use super::Shape::{ByName, Command, Duration, Or, Region, Template, Text, Values};
+use super::native::{DNS_KEY, HAPROXY_KEY, HTTP_KEY, POSTGRES_KEY, SECRET_COMMAND};
+use super::{Object, Shape, key, required};
+
+const ACTION: Shape = Or(&Command, &VERB);
+
+pub(crate) static SIDE: Object = Object {
+    name: "a side",
+    doc: "One server of the service.",
+    keys: &[
+        required("region", Region, "Its region. Each side has another one."),
+        required("agent", Text, "The agent on its host, which runs the commands."),
+        key("host", Text, "The address at which the other side reaches it. A service with data needs it."),
+        key("with", Values, "Values that replace those of the service on this side."),
+    ],
+};
+
+pub(crate) static MANAGED_OBJECTIVES: Object = Object {
+    name: "the objectives of a service",
+    doc: "Baton asks before a move that could lose more.",
+    keys: &[required(
+        "rpo",
+        Duration,
+        "How much data a failover may lose. Default: 30s, or 0s with `synchronous: true`.",
+    )],
+};
+
+pub(crate) static COMMANDS: Object = Object {
+    name: "`commands`",
+    doc: "Each command runs on the agent of its side. It is a shell string, an argument list, or a mapping.",
+    keys: &[
+        key(
+            "status",
+            ACTION,
+            "It has the output `role`: primary, standby, starting or stopped. With data, it also has `position`, `lineage` and `follows`.",
+        ),
+        key("start", ACTION, "It starts the server in its stored role."),
+        key("stop", ACTION, "It stops the server."),
+        key(
+            "promote",
+            ACTION,
+            "It makes a standby the primary, with a new lineage. A service with data needs it.",
+        ),
+        key(
+            "follow",
+            ACTION,
+            "It makes the side a copy of `$BATON_PRIMARY_HOST` from any state. A service with data needs it.",
+        ),
+        key(
+            "prepare",
+            ACTION,
+            "It fails if a planned move must not begin. `baton ready` and drills call it too.",
+        ),
+        key("rehearse", ACTION, "In a drill, it promotes a throwaway copy of the standby."),
+        key(
+            "synchronize",
+            ACTION,
+            "It lets commits wait for the copy if `$BATON_COMMITS` is synchronous, and go on if it is alone. `synchronous: true` needs it.",
+        ),
+        key("route", ACTION, "It points DNS or a pooler at the primary. It is repeated until it succeeds."),
+    ],
+};
+
+pub(crate) static VERB: Object = Object {
+    name: "a command of a service",
+    doc: "One action. It reads the values of its side as `${params.NAME}` or `$BATON_PARAM_NAME`.",
+    keys: &[
+        key("command", Or(&Command, &SECRET_COMMAND), "A shell string or an argument list."),
+        key("run", Command, "The same as `command`."),
+        key("env", Values, "Environment variables; references are filled in."),
+        key(
+            "secrets",
+            ByName(&Template),
+            "Environment variables whose values are read on the agent's host: `env:NAME` or `file:PATH`.",
+        ),
+        key("workdir", Template, "The working directory. Default: the agent's."),
+        key("user", Template, "The user to run as; the agent must run as root."),
+        HTTP_KEY,
+        POSTGRES_KEY,
+        DNS_KEY,
+        HAPROXY_KEY,
+        key(
+            "timeout",
+            Duration,
+            "How long it may take. Default: 10s for `status`, 12h for `follow` and `rehearse`, and else 5m.",
+        ),
+    ],
+};

@@ -1,0 +1,205 @@
+//! Managed services: their sides, their verbs, and the plans that Baton generates from them.
+//!
+//! The order of the variants and fields is the format on disk: only append.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+
+use serde::{Deserialize, Serialize};
+
+use crate::plan::{Plan, Probe};
+
+/// The parameter of a generated plan that names the primary's region.
+pub const FROM: &str = "from";
+/// The parameter of a generated plan that names the side on which it works.
+pub const TO: &str = "to";
+/// The parameter of `follow` that says which commits it may discard.
+pub const DISCARD: &str = "discard";
+/// The parameter of `synchronize` that says whether commits wait for a copy.
+pub const COMMITS: &str = "commits";
+
+const KEEPER_PORT: u16 = 7005;
+
+/// The part of a service's file from which Baton keeps it serving.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Managed {
+    /// In the order of the file.
+    pub sides: Vec<ManagedSide>,
+    /// The verb `status`. Its parameters are [`Managed::values`].
+    pub status: Probe,
+    /// The pause between two calls of `status` while all is well, in milliseconds.
+    pub interval_ms: u64,
+    /// One plan for each job that the verbs allow.
+    pub plans: Vec<Plan>,
+    /// Whether Baton moves it without asking.
+    pub is_automatic: bool,
+    /// How much a move may lose without asking, in milliseconds. `None` if it has no data.
+    pub rpo_ms: Option<u64>,
+    /// The service in whose region it runs.
+    pub beside: Option<String>,
+}
+
+/// One server of a managed service.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ManagedSide {
+    /// Its region, which also names it.
+    pub region: String,
+    /// The agent on its host.
+    pub agent: String,
+    /// Its `host`, and the values of `with`.
+    pub values: BTreeMap<String, String>,
+}
+
+/// The purpose of a generated plan.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Job {
+    /// Starts a server in its stored role.
+    Start,
+    /// Stops a server that is not the primary.
+    Stop,
+    /// Makes a side the primary.
+    Move,
+    /// Makes a side a copy of the primary.
+    Follow,
+    /// Points clients at the primary.
+    Route,
+    /// Lets commits wait for a copy, or go on without one.
+    Synchronize,
+}
+
+/// What a step of a generated plan does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Verb {
+    /// `start`.
+    Start,
+    /// `stop`.
+    Stop,
+    /// `promote`.
+    Promote,
+    /// `follow`.
+    Follow,
+    /// `route`.
+    Route,
+    /// `synchronize`.
+    Synchronize,
+    /// `prepare`, on the side that takes over.
+    Check,
+    /// `prepare`, on the primary.
+    Prepare,
+    /// `rehearse`, in a drill.
+    Rehearse,
+    /// Waits until the old primary answers no client. It needs no agent.
+    Fence,
+    /// Waits until `status` shows the new primary. It needs no agent.
+    Verify,
+}
+
+impl Job {
+    /// All jobs, each with the end of its plan's name.
+    pub const WORDS: [(&str, Job); 6] = [
+        ("start", Job::Start),
+        ("stop", Job::Stop),
+        ("move", Job::Move),
+        ("follow", Job::Follow),
+        ("route", Job::Route),
+        ("synchronize", Job::Synchronize),
+    ];
+
+    /// The end of its plan's name.
+    pub fn word(self) -> &'static str {
+        Job::WORDS.into_iter().find(|(_, job)| *job == self).map_or("", |(word, _)| word)
+    }
+
+    /// The name of its plan.
+    pub fn plan(self, service: &str) -> String {
+        format!("{service}-{}", self.word())
+    }
+
+    /// The service and the job for which a plan of this name would be generated.
+    pub fn of_plan(plan: &str) -> Option<(&str, Job)> {
+        let (service, word) = plan.rsplit_once('-')?;
+        Job::WORDS.into_iter().find(|(own, _)| *own == word).map(|(_, job)| (service, job))
+    }
+}
+
+impl Verb {
+    const STEPS: [(&str, Verb); 11] = [
+        ("start", Verb::Start),
+        ("stop", Verb::Stop),
+        ("promote", Verb::Promote),
+        ("follow", Verb::Follow),
+        ("route", Verb::Route),
+        ("synchronize", Verb::Synchronize),
+        ("check", Verb::Check),
+        ("prepare", Verb::Prepare),
+        ("rehearse", Verb::Rehearse),
+        ("fence", Verb::Fence),
+        ("verify", Verb::Verify),
+    ];
+
+    /// The name of its step.
+    pub fn step(self) -> &'static str {
+        Verb::STEPS.into_iter().find(|(_, verb)| *verb == self).map_or("", |(step, _)| step)
+    }
+
+    /// The verb of a step of a generated plan.
+    pub fn of_step(name: &str) -> Option<Verb> {
+        Verb::STEPS.into_iter().find(|(step, _)| *step == name).map(|(_, verb)| verb)
+    }
+
+    /// Whether it can change the role or the data of its side.
+    pub fn changes_server(self) -> bool {
+        matches!(self, Verb::Start | Verb::Stop | Verb::Promote | Verb::Follow)
+    }
+}
+
+impl ManagedSide {
+    /// The command that starts its keeper.
+    pub fn keeper_command(&self, service: &str) -> String {
+        let [host, port] = ["host", "port"].map(|name| self.values.get(name).map_or("", String::as_str));
+        let listen = match host.parse() {
+            Ok(ip) => format!("--listen {}", SocketAddr::new(ip, KEEPER_PORT)),
+            Err(_) => format!("--listen 0.0.0.0:{KEEPER_PORT} --advertise {host}:{KEEPER_PORT}"),
+        };
+        format!(
+            "baton keeper --region {} {listen} --protect {service}={port} --servers … --data-dir /var/lib/baton-keeper",
+            self.region
+        )
+    }
+}
+
+impl Managed {
+    /// Whether it has `promote`, and so needs keepers.
+    pub fn has_data(&self) -> bool {
+        self.rpo_ms.is_some()
+    }
+
+    /// The side in a region.
+    pub fn side(&self, region: &str) -> Option<&ManagedSide> {
+        self.sides.iter().find(|side| side.region == region)
+    }
+
+    /// Whether a plan was generated for this job.
+    pub fn has_plan(&self, job: Job) -> bool {
+        self.plans.iter().any(|plan| Job::of_plan(&plan.name).is_some_and(|(_, own)| own == job))
+    }
+
+    /// The parameters of `status` on a side.
+    pub fn values(&self, side: &ManagedSide, primary: Option<&str>) -> BTreeMap<String, String> {
+        let primary = primary.and_then(|region| self.side(region));
+        let of_primary = ["host", "port"].map(|name| {
+            let value = primary.and_then(|primary| primary.values.get(name));
+            (format!("primary-{name}"), value.cloned().unwrap_or_default())
+        });
+        side.values
+            .clone()
+            .into_iter()
+            .chain(of_primary)
+            .chain([("region".into(), side.region.clone())])
+            .collect()
+    }
+}
