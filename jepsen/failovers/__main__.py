@@ -52,8 +52,8 @@ def parse_arguments() -> argparse.Namespace:
 
 def play(jobs: Mapping[K, Callable[[World], T]], flags: argparse.Namespace, render: Callable[[dict[K, T]], str]) -> dict[K, T]:
     """Prints the results, and exits unless all worlds have one."""
-    peers = [] if set(flags.systems) == {"baton"} else ["patroni", "etcd"]
-    if why := explain_missing(postgres.NEEDS + peers, flags.binary if "baton" in flags.systems else None):
+    products = {system.split("-")[0] for system in flags.systems}
+    if why := explain_missing(postgres.NEEDS + ["patroni", "etcd"] * ("patroni" in products), flags.binary if "baton" in products else None):
         sys.exit(why)
     results = play_all(jobs, flags)
     print(render(results))
@@ -71,7 +71,7 @@ def handle_stories(flags: argparse.Namespace) -> None:
     chosen = [*flags.stories, *map(story.invent, range(flags.seed, flags.seed + flags.random))]
     named = {one.name: one for one in chosen} or story.read_table()
     if flags.list:
-        return print(render_table([[name + "!" * one.may_fail, one.text()] for name, one in named.items()]))
+        return print(render_table([[name, one.text()] for name, one in named.items()]))
     jobs = {(name, system): partial(stories.play, one, system, flags.patience) for name, one in named.items() for system in flags.systems}
     outcomes = play(jobs, flags, stories.render)
     if wrong := [name for (name, system), one in outcomes.items() if system == "baton" and stories.is_failure(named[name], one)]:

@@ -10,7 +10,7 @@ from functools import partial
 
 from lab.client import TABLE, Client, Write, any_of, find_late, find_lost
 from lab.cluster import ENDED, Cluster
-from lab.postgres import Postgres, kit_values
+from lab.postgres import Postgres, kit_values, managed_spec
 from lab.servers import request, start_etcd, start_patroni
 from lab.system import attempt, holds_within, send, wait_for
 from lab.world import REGIONS, ROOT, World, inside, mount_disk
@@ -108,12 +108,13 @@ class Pair(ABC):
 
 
 class Baton(Pair):
-    """The kit `postgres`. Nobody answers its questions."""
+    """A managed service with the driver `postgres`. Nobody answers its questions."""
 
+    RECOVERS = [("agent-west", "starts.*shop-move"), ("agent-east", "starts.*shop-start"), ("coordinator-west", r"steers.*Run\(Move"), ("coordinator-north", r"steers.*Run\(Move")]
     signs = {
-        Moment.FAILING_OVER: [("agent-west", "starts.*shop-move.*check-setup")],
-        Moment.FENCED: [("agent-east", r"succeeded.*shop-move-\d+\Wfence"), ("agent-west", "starts.*shop-move.*finish-replay")],
-        Moment.REBUILDING: [("agent-east", r"starts.*shop-rebuild-\d+\Wrebuild")],
+        Moment.FAILING_OVER: RECOVERS,
+        Moment.FENCED: RECOVERS[:2],
+        Moment.REBUILDING: [("agent-east", "starts.*shop-follow")],
     }
 
     def __init__(self, world: World, is_synchronous: bool = False) -> None:
@@ -127,10 +128,13 @@ class Baton(Pair):
         for side in OTHER:
             self.cluster.start_keeper(side, "--protect shop=5432")
         self.start_clients()
-        self.cluster.register_kit("postgres", kit_values(east, west) | {"automatic": "true"}, without="drill")
+        self.register()
         self.cluster.apply("Notification", "oncall", on=["needs_person"], command=f'echo "$BATON_PARAM_REASON" >> {ROOT}/pages.log')
         self.cluster.lead_from("east")
         wait_for("a pair that is ready", self.is_ready)
+
+    def register(self) -> None:
+        self.cluster.apply("Service", "shop", **managed_spec(*self.databases.values(), synchronous=self.is_synchronous))
 
     def roles(self, region: str) -> list[str]:
         return ["coordinator", "keeper", "agent", "database"] if region in OTHER else ["coordinator", "agent"]
@@ -165,6 +169,22 @@ class Baton(Pair):
     def announced_loss(self, runs: set[str]) -> float:
         promotions = [one for run in runs for one in self.cluster.show(run).get("promotions", [])]
         return max((one.get(key) or 0 for one in promotions for key in ("loss_ms", "loss_if_writing_ms")), default=0) / 1000
+
+    def switch_over(self) -> None:
+        self.cluster.baton("service", "move", "shop", "--to", "west")
+
+
+class Kit(Baton):
+    """The kit `postgres`, whose triggers start handwritten plans."""
+
+    signs = {
+        Moment.FAILING_OVER: [("agent-west", "starts.*shop-move.*check-setup")],
+        Moment.FENCED: [("agent-east", r"succeeded.*shop-move-\d+\Wfence"), ("agent-west", "starts.*shop-move.*finish-replay")],
+        Moment.REBUILDING: [("agent-east", r"starts.*shop-rebuild-\d+\Wrebuild")],
+    }
+
+    def register(self) -> None:
+        self.cluster.register_kit("postgres", kit_values(*self.databases.values()) | {"automatic": "true"}, without="drill")
 
     def switch_over(self) -> None:
         self.cluster.start("shop-move", "--mode", "graceful")
@@ -209,6 +229,7 @@ class Patroni(Pair):
 
 SYSTEMS: dict[str, Callable[[World], Pair]] = {
     "baton": Baton,
+    "baton-kit": Kit,
     "patroni": Patroni,
     "patroni-fast": partial(Patroni, ttl=20, loop_wait=1, retry_timeout=3),
 }

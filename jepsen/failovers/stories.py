@@ -17,6 +17,7 @@ STEADY_S = 8
 MIN_OUTAGE_S = 1.5
 # A rebuild that is still running gets this much longer.
 REPAIR_S = 120
+MAX_TWO_WRITERS_S = 3
 
 
 class Outcome(NamedTuple):
@@ -86,8 +87,10 @@ def play(story: Story, system: str, patience_s: float, world: World) -> Outcome:
 
 
 def is_failure(story: Story, outcome: Outcome) -> bool:
-    has_promotion_by_hand = any(step[-1] == "promote" for step in story.steps)
-    return bool(outcome.missed) or not (outcome.has_recovered() or story.may_fail) or (outcome.two_writers_s > 0 and not has_promotion_by_hand)
+    """Only a standby that was promoted by hand may need a person, and may take writes until its keeper has closed it."""
+    if any(step[-1] == "promote" for step in story.steps):
+        return not (outcome.writes_again and (outcome.has_recovered() or outcome.has_paged)) or outcome.two_writers_s > MAX_TWO_WRITERS_S
+    return bool(outcome.missed) or not outcome.has_recovered() or outcome.two_writers_s > 0
 
 
 def render(outcomes: dict[tuple[str, str], Outcome]) -> str:

@@ -28,7 +28,6 @@ REPAIRS = [("off", "on"), ("off", "on"), ("cut", "heal"), ("crash", "supervisor"
 class Story(NamedTuple):
     name: str
     steps: list[list[str]]
-    may_fail: bool = False
 
     def text(self) -> str:
         return "; ".join(" ".join(step).removeprefix("wait ") for step in self.steps)
@@ -63,8 +62,8 @@ def parse_steps(text: str) -> list[list[str]]:
 
 
 def read_table() -> dict[str, Story]:
-    rows = re.findall(r"(?m)^([\w-]+)(!?) +(.+)$", Path(__file__).with_name("stories.txt").read_text())
-    return {name: Story(name, parse_steps(text), bool(mark)) for name, mark, text in rows}
+    rows = re.findall(r"(?m)^([\w-]+) +(.+)$", Path(__file__).with_name("stories.txt").read_text())
+    return {name: Story(name, parse_steps(text)) for name, text in rows}
 
 
 def invent(seed: int) -> Story:
@@ -83,7 +82,7 @@ def invent(seed: int) -> Story:
     for at, step in sorted(timeline, key=lambda event: event[0]):
         steps += [str(at - clock), step] if at > clock else [step]
         clock = at
-    return Story(f"random-{seed}", parse_steps("; ".join(steps)), may_fail=True)
+    return Story(f"random-{seed}", parse_steps("; ".join(steps)))
 
 
 def find(text: str) -> Story:

@@ -91,3 +91,9 @@ def kit_values(primary: Postgres, standby: Postgres) -> Json:
     sides = {"primary": primary, "standby": standby}
     values = {f"{side}-{key}": value for side, server in sides.items() for key, value in (server.address() | {"data": server.data}).items()}
     return values | {"bin": BIN, "scratch": make_folder(ROOT / "scratch")}
+
+
+def managed_spec(*servers: Postgres, **values: object) -> Json:
+    """The `spec` of a service that fails over by itself between these servers."""
+    sides = [{"region": one.region, "agent": f"{one.region}-1", "host": one.host, "with": {"data": str(one.data), "port": one.port}} for one in servers]
+    return {"uses": "postgres", "with": {"scratch": str(make_folder(ROOT / "scratch"))} | values, "sides": sides, "failover": "automatic"}

@@ -151,6 +151,14 @@ pub async fn run(config: Config, shutdown: BoxFuture<'_, ()>) -> anyhow::Result<
     }
 }
 
+/// Removes the rules that a stopped keeper has left, together with a cluster for experiments.
+///
+/// # Errors
+/// If there are none, or without the right to change nftables.
+pub fn remove_rules(service: &str, region: &str) -> std::io::Result<()> {
+    Ok(table::Table::open(service, region, Vec::new())?.remove()?)
+}
+
 /// A host that shuts down stops its server first. The keeper then stays for a moment, because the other side can take over
 /// at once if it confirms the end of its permit.
 async fn hand_over(shared: &Shared) {

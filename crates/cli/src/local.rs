@@ -7,8 +7,9 @@ mod manifest;
 mod parent_death;
 mod ports;
 mod process;
+mod sides;
 mod steps;
 
 pub(crate) use cluster::Cluster;
-pub(crate) use layout::Layout;
+pub(crate) use layout::{Layout, Role};
 pub(crate) use process::{Process, describe_exit};

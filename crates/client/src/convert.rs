@@ -120,6 +120,11 @@ fn service(file: api::AutomationView) -> Option<Service> {
     let wire = file.service?;
     let mut service = Service {
         name: file.name,
+        // An older coordinator does not judge it.
+        health: if wire.health.is_empty() { "unknown".to_owned() } else { wire.health },
+        down_since: view(wire.down_since_ms),
+        needs_person: wire.needs_person,
+        sides: view(wire.sides),
         generation: wire.generation,
         changed_by: view(wire.changed_by),
         changed_at: view(wire.changed_at_ms),

@@ -46,13 +46,13 @@ pub use run::{
     Cancellation, Chance, DecisionResult, Forecast, LaterRecovery, ObjectiveStatus, Objectives, Recovery,
     RunList, RunSummary, RunView, StartedRun,
 };
-pub use service::{Service, ServiceDetails, ServiceLease, ServiceLimits, ServiceList};
+pub use service::{Service, ServiceDetails, ServiceLease, ServiceLimits, ServiceList, ServiceSide};
 pub use shared::{
     ChangeResult, Holder, Lock, LockList, LossDeclaration, Region, RegionList, Resource, ResourceList,
 };
 pub use status::{
-    AgentStatus, AutomationChange, AutomationKind, Direction, EventKind, FiringResult, MemberRole, Mode,
-    MoveStatus, Outcome, RegionStatus, RunKind, RunStatus, ServiceState, StepKind, StepStatus,
+    AgentStatus, AutomationChange, AutomationKind, Direction, EventKind, FiringResult, Health, MemberRole,
+    Mode, MoveStatus, Outcome, RegionStatus, RunKind, RunStatus, ServiceState, StepKind, StepStatus,
 };
 pub use step::{Approval, AttemptView, Choice, Danger, Doubt, StepView};
 pub use time::{DurationRange, Time};

@@ -5,8 +5,8 @@ use std::num::NonZeroU32;
 use std::sync::LazyLock;
 
 use baton_client::view::{
-    ClusterStatus, Dataset, DatasetList, DecisionResult, EventList, MoveList, OutputPiece, PlanList,
-    ReadinessList, RegionList, RunList, RunView, ServiceDetails, ServiceList, StartedRun,
+    ChangeResult, ClusterStatus, Dataset, DatasetList, DecisionResult, EventList, MoveList, OutputPiece,
+    PlanList, ReadinessList, RegionList, RunList, RunView, ServiceDetails, ServiceList, StartedRun,
 };
 use baton_client::{DecisionKind, Error, Filter, MoveOptions, Search, Start, StartOptions};
 use baton_plan::CheckReport;
@@ -19,8 +19,8 @@ use serde::Serialize;
 
 use crate::check;
 use crate::input::{
-    CheckRequest, DecisionRequest, EventsQuery, LogsQuery, MoveRequest, NoQuery, PlanQuery, ReadQuery,
-    ReadyQuery, RunsQuery, StartRequest,
+    CheckRequest, DecisionRequest, DiscardRequest, EventsQuery, LogsQuery, MoveRequest, NoQuery,
+    PauseRequest, PlanQuery, ReadQuery, ReadyQuery, RunsQuery, StartRequest,
 };
 use crate::operation::{BASE_PATH, HandlerResult, Operation, Route};
 use crate::plan_details::PlanDetails;
@@ -35,6 +35,20 @@ pub(crate) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| {
     let check =
         route("/plans/{plan}/check", "checkPlan", "Check a plan, and change nothing", "baton plan list");
     let moves = route("/moves", "moveServices", "Move services", "baton service list");
+    let pause =
+        route("/services/{service}/pause", "pauseService", "Pause a managed service", "baton service list");
+    let resume = route(
+        "/services/{service}/resume",
+        "resumeService",
+        "End the pause of a managed service",
+        "baton service list",
+    );
+    let discard = route(
+        "/services/{service}/discard",
+        "discardCommits",
+        "Let a side discard its own commits",
+        "baton service list",
+    );
     vec![
         route("/runs", "listRuns", "List runs, newest first", "baton run list").get(list_runs),
         Operation { status: StatusCode::CREATED, is_write: true, ..start.post(start_run) },
@@ -54,6 +68,9 @@ pub(crate) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| {
         route("/services", "listServices", "List services, and where they are active", "baton service list")
             .get(list_services),
         route("/services/{service}", "getService", "Show a service", "baton service list").get(get_service),
+        Operation { is_write: true, ..pause.post(pause_service) },
+        Operation { is_write: true, ..resume.post(resume_service) },
+        Operation { is_write: true, ..discard.post(discard_commits) },
         route(
             "/moves",
             "listMoves",
@@ -184,12 +201,34 @@ async fn get_service(call: Call, ReadQuery { stale }: ReadQuery) -> HandlerResul
     Ok(Response::new(call.client(stale)?.get_service(&call.name, stale).await?))
 }
 
+async fn pause_service(
+    call: Call,
+    PauseRequest { reason, operator }: PauseRequest,
+) -> HandlerResult<ChangeResult> {
+    let origin = call.origin(operator, Vec::new())?;
+    Ok(Response::new(call.client(false)?.pause_service(&call.name, &reason, &origin).await?))
+}
+
+async fn resume_service(
+    call: Call,
+    PauseRequest { reason, operator }: PauseRequest,
+) -> HandlerResult<ChangeResult> {
+    let origin = call.origin(operator, Vec::new())?;
+    Ok(Response::new(call.client(false)?.resume_service(&call.name, &reason, &origin).await?))
+}
+
+async fn discard_commits(call: Call, request: DiscardRequest) -> HandlerResult<ChangeResult> {
+    let DiscardRequest { region, reason, operator } = request;
+    let origin = call.origin(operator, Vec::new())?;
+    Ok(Response::new(call.client(false)?.discard_commits(&call.name, &region, &reason, &origin).await?))
+}
+
 async fn list_moves(call: Call, ReadQuery { stale }: ReadQuery) -> HandlerResult<MoveList> {
     Ok(Response::new(call.client(stale)?.list_moves(Vec::new(), stale).await?))
 }
 
 async fn move_services(call: Call, request: MoveRequest) -> HandlerResult<MoveList> {
-    let MoveRequest { services, from, to, home, mode, dry_run, operator } = request;
+    let MoveRequest { services, from, to, home, mode, dry_run, accept_loss, operator } = request;
     if services.as_ref().is_some_and(Vec::is_empty) {
         return Err(Error::Usage(
             "`services` is empty; name a service, or leave the field out to move all".into(),
@@ -198,7 +237,7 @@ async fn move_services(call: Call, request: MoveRequest) -> HandlerResult<MoveLi
     }
     let mut options = MoveOptions::default();
     (options.services, options.from, options.to) = (services.unwrap_or_default(), from, to);
-    (options.home, options.mode, options.dry_run) = (home, mode, dry_run);
+    (options.home, options.mode, options.dry_run, options.accept_loss) = (home, mode, dry_run, accept_loss);
     let origin = call.origin(operator, Vec::new())?;
     Ok(Response::new(call.client(false)?.move_services(&options, &origin).await?))
 }

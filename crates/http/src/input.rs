@@ -152,7 +152,36 @@ pub(crate) struct MoveRequest {
     pub(crate) mode: Option<Mode>,
     /// Change nothing, and add forecasts.
     pub(crate) dry_run: bool,
+    /// Make `to` the primary of one managed service, whatever that loses.
+    pub(crate) accept_loss: bool,
     /// Who moves them. A certificate overrides it.
+    #[schemars(length(min = 1, max = MAX_NAME_CHARS), pattern(PRINTABLE))]
+    pub(crate) operator: Option<String>,
+}
+
+/// A pause of a managed service, or its end.
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+#[schemars(example = json!({"reason": "a new kernel"}))]
+pub(crate) struct PauseRequest {
+    /// Why.
+    pub(crate) reason: String,
+    /// Who asks for it. A certificate overrides it.
+    #[schemars(length(min = 1, max = MAX_NAME_CHARS), pattern(PRINTABLE))]
+    pub(crate) operator: Option<String>,
+}
+
+/// The side of a managed service that may discard its own commits.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(example = json!({"region": "west", "reason": "only tests have written there"}))]
+pub(crate) struct DiscardRequest {
+    /// The region of the side.
+    pub(crate) region: String,
+    /// Why its commits are not needed.
+    #[schemars(length(min = 1))]
+    pub(crate) reason: String,
+    /// Who allows it. A certificate overrides it.
     #[schemars(length(min = 1, max = MAX_NAME_CHARS), pattern(PRINTABLE))]
     pub(crate) operator: Option<String>,
 }

@@ -34,7 +34,7 @@ check_standby() {
   [ "$mode/$has_keeper" = ready/true ] || return 0
   feeds=$(run_sql "$standby" "SELECT string_agg(subname, ', ') FROM pg_subscription WHERE subenabled")
   [ -z "$feeds" ] ||
-    refuse "a primary that its lease has closed would go on consuming the subscriptions $feeds, and the new one would skip those rows; write the kit without automatic=true, or disable them"
+    refuse "a primary that its lease has closed would go on consuming the subscriptions $feeds, and the new one would skip those rows; disable them, or use the kit without automatic=true"
   for server in "$standby" "$primary"; do
     [ "$(run_sql "$server" 'SHOW update_process_title')" != off ] ||
       refuse "a closed primary would not hand over its log, because update_process_title is off; turn it on in both servers"
@@ -52,7 +52,7 @@ check_primary() {
     WHERE slot_type = 'logical' AND NOT temporary AND slot_name <> ALL (string_to_array(:'a', ', '))"
   lost=$(run_sql "$primary" "$slots" "$(run_sql "$standby" "$slots")") || object "the primary does not list its slots"
   if [ -n "$lost" ] && [ "$lose_slots" = true ]; then echo "these logical slots will be lost: $lost"
-  elif [ -n "$lost" ]; then object "a move would lose the logical slots $lost; drop them, or accept that with --param lose-slots=true"; fi
+  elif [ -n "$lost" ]; then object "a move would lose the logical slots $lost; drop them, or accept that with the value lose-slots=true"; fi
 }
 
 # Whether the SQL $2 on the server $1 becomes true within about ten seconds, for the primary's present position.

@@ -9,6 +9,9 @@ beside=$data
 [ -w "$(dirname "$data")" ] || beside=$scratch/baton$(printf %s "$data" | tr / -)
 # While `kept` exists, the data directory may be incomplete.
 kept=$beside.baton-rebuild saved=$beside.baton-log/$BATON_RUN
+to_discard='cancel this run, and start the rebuild yourself' to_delete='start a new run with --param delete=first'
+# The driver of a managed service runs this script too.
+[ -z "${BATON_SERVICE-}" ] || to_discard="run: baton service discard $BATON_SERVICE $BATON_REGION" to_delete='give the service with: {delete: first}'
 
 ask() { run_sql "$primary" "$@"; }
 fail() { echo "$1" >&2; exit 1; }
@@ -22,10 +25,13 @@ make_directory() {
 compare_histories() {
   state=$(control 'Database cluster state') checkpoint=$(lsn_bytes "$(control 'Latest checkpoint location')")
   own_timeline=$({ control "Latest checkpoint's TimeLineID"; control "Min recovery ending loc's timeline"; } | sort -n | tail -n 1)
-  fork=$(ask "SELECT pg_read_file(:'a', 0, 1000000, true)" "$(printf 'pg_wal/%08X.history' "$timeline")")
-  fork=$(echo "$fork" | awk -v own="$own_timeline" '$1 == own { print $2 }')
+  history=$(printf 'pg_wal/%08X.history' "$timeline")
+  forks=$(ask "SELECT pg_read_file(:'a', 0, 1000000, true)" "$history")
+  fork=$(echo "$forks" | awk -v own="$own_timeline" '$1 == own { print $2 }')
   fork=$(lsn_bytes "${fork:-0/0}") first=''
   if [ "$state" = "shut down" ] && [ "$checkpoint" -lt "$fork" ]; then first=$fork; fi
+  # Two promotions can choose the same timeline, and a primary that has lost data keeps its own.
+  [ "${BATON_DISCARD-}" != all ] && { [ ! -f "$data/$history" ] || [ "$(cat "$data/$history")" = "$forks" ]; } || return 0
   case $state/$own_timeline in *recovery/"$timeline") first=$(log_files | awk '{ print $1 }' | sort -n | tail -n 1) ;; esac
 }
 
@@ -122,7 +128,7 @@ make_room() {
     WHERE :'a' = CASE pg_tablespace_location(oid) WHEN '' THEN '.' ELSE 'pg_tblspc/' || oid END" "$1")
   free=$(df -Pm "$2" | awk 'NR == 2 { print $4 }')
   [ "$free" -gt "$needed" ] ||
-    fail "the copy needs $needed MiB in $2, and $free are free; make room and retry, or start a new run with --param delete=first"
+    fail "the copy needs $needed MiB in $2, and $free are free; make room and retry, or $to_delete"
 }
 
 discard_copy() { as rm -rf "$2/baton.new"; }
@@ -251,13 +257,13 @@ wait_for_standbys_again() {
 # The failover has announced the loss of earlier commits. Later ones came past the fence, as through the Unix socket.
 require_no_late_commits() {
   age=$(ask "SELECT extract(epoch FROM now() - modification)::int FROM pg_stat_file(:'a')" "$(printf 'pg_wal/%08X.history' "$timeline")") &&
-    [ -x "$bin/pg_waldump" ] || fail "cannot tell which writes a rebuild would discard; cancel this run, and start the rebuild yourself"
+    [ -x "$bin/pg_waldump" ] || fail "cannot tell which writes a rebuild would discard; $to_discard"
   # Both times are whole seconds. A commit that changes the catalogue is usually that of an automatic ANALYZE.
   late=$(log_files | while read -r start name; do
     [ $((start + segment)) -le "$fork" ] || as env TZ=UTC "$bin/pg_waldump" -r Transaction "$data/pg_wal/$name" 2>/dev/null || :
   done | sed -En '/inval msgs/d; s/.*desc: COMMIT(_PREPARED [0-9]+:)? ([0-9: -]{19}).*/\2/p' |
     awk -v promoted="$(date -u -d "@$(($(date +%s) - age + 2))" '+%F %T')" '$0 > promoted' | wc -l)
-  [ "$late" = 0 ] || fail "$data has $late commits from after the promotion; to discard them, cancel this run, and start the rebuild yourself"
+  [ "$late" = 0 ] || fail "$data has $late commits from after the promotion; to discard them, $to_discard"
 }
 
 stop_and_save() {

@@ -11,13 +11,19 @@ find_lineage() {
   lineage=$1/$((0x${timeline%.history}))-${fork%/*}-${fork#*/}
 }
 
-# The end of the last whole record in the newest file of the log.
+# The end of the last whole record in the newest file of the log. pg_waldump names the place at which it cannot go on.
 end_of_log() {
+  [ -x "$bin/pg_waldump" ] || return 0
   segment=$(control 'Bytes per WAL segment')
-  log_files | sort -k1,1n -k2,2 | tail -n 2 | while read -r start name; do
-    found=$(as env LC_ALL=C "$bin/pg_waldump" -r Gin "$data/pg_wal/$name" 2>&1 >/dev/null | sed -En 's,.* at ([0-9A-F]+/[0-9A-F]+).*,\1,p' | tail -n 1)
-    if [ -n "$found" ]; then lsn_bytes "$found"; else echo "$start"; fi
-  done | sort -n | tail -n 1
+  log_files | sort -k2,2 | tail -n 1 | while read -r start name; do
+    said=$(as env LC_ALL=C "$bin/pg_waldump" -r Gin "$data/pg_wal/$name" 2>&1 >/dev/null | tail -n 1)
+    found=$(echo "$said" | sed -En 's,.* (at|after) ([0-9A-F]+/[0-9A-F]+).*,\2,p')
+    case $said in
+      '') echo $((start + segment)) ;;
+      *' offset '*) offset=$(echo "$said" | sed -E 's/.* offset ([0-9]+).*/\1/'); echo $((start + offset)) ;;
+      *) if [ -n "$found" ]; then lsn_bytes "$found"; else echo "$start"; fi ;;
+    esac
+  done
 }
 
 report_from_files() {

@@ -7,18 +7,20 @@ use baton_console::{Console, new_key};
 use baton_plan::shell::quoted;
 use owo_colors::OwoColorize;
 use tokio::net::TcpListener;
-use tokio::time::{interval, sleep};
+use tokio::time::{MissedTickBehavior, interval, sleep};
 
 use crate::arguments::connection::read_contexts;
 use crate::arguments::region_name;
 use crate::commands::console::open_console;
 use crate::commands::shutdown_signal;
 use crate::failure::{Exit, Failure, io};
-use crate::local::{Cluster, Layout, Process, describe_exit};
+use crate::local::{Cluster, Layout, Process, Role, describe_exit};
 use crate::output::{self, stderr};
 
 /// How often to check whether a process has exited.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// How often to look for services that need keepers.
+const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
 const RESTART_DELAY: Duration = Duration::from_secs(1);
 
 /// Flags of `baton dev`.
@@ -63,11 +65,17 @@ pub(crate) async fn run(arguments: DevArgs) -> Result<Exit, Failure> {
     let console = spawn_console(&mut cluster).await?;
     output::write(&format_instructions(&cluster, &folder, &console, context))?;
     let mut looks = interval(POLL_INTERVAL);
+    let mut searches = interval(SEARCH_INTERVAL);
+    searches.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut ended = Vec::new();
     loop {
         tokio::select! {
             () = &mut end => break,
             _ = looks.tick() => {}
+            // It would disturb a benchmark.
+            _ = searches.tick(), if !arguments.lan => {
+                cluster.start_keepers().await?.iter().for_each(|title| stderr::print_line(format!("{title} starts")));
+            }
         }
         if let Some(process) = cluster.processes().iter_mut().find_map(killed_by_drill) {
             let title = process.member().role.title();
@@ -138,6 +146,11 @@ fn report_exit_once(process: &mut Process, mentioned: &mut Vec<u32>) {
     let member = process.member();
     let command = member.command.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ");
     let (title, pid, exit) = (member.role.title(), process.pid(), describe_exit(status));
+    if matches!(member.role, Role::Keeper { .. }) && status.code().is_some_and(|code| code != 0) {
+        let advice = "Without keepers, a service with data cannot fail over. To get the right to change nftables without \
+                      root, run `baton dev` and your other commands in the shell of `unshare -rn sh -c 'ip link set lo up; $SHELL'`";
+        stderr::print_line(format!("{title}: {}\n{advice}", process.last_line()));
+    }
     stderr::print_line(format!("{title} (pid {pid}) {exit}. Start it again with:\n  {command}"));
 }
 

@@ -8,7 +8,7 @@ use super::automation::{self, NameArgs, RegisterArgs, ShowArgs};
 use crate::commands::flags::{ChangeArgs, ReadArgs, parse_non_blank};
 use crate::failure::{Exit, Failure};
 use crate::output::{self, stderr};
-use crate::render::{ServiceSet, limit_warning};
+use crate::render::{AccessChanged, ServiceSet, limit_warning};
 
 const KIND: &str = "service";
 
@@ -27,13 +27,49 @@ pub(crate) enum Command {
     ///
     /// Each service gets a run of its `move` or `join` plan. Repeating the command starts no move twice.
     Move(moves::MoveArgs),
+    /// Let Baton start nothing for a managed service, so that you can maintain it
+    ///
+    /// The command returns once the lease no longer runs out. Servers and keepers may then be stopped.
+    Pause(PauseArgs),
+    /// End the pause of a managed service
+    Resume(PauseArgs),
+    /// Let a side of a managed service discard the commits that the primary lacks, so that it can follow
+    Discard(DiscardArgs),
     /// Record that a service is active or inactive in a region, after a change by hand
     ///
     /// This starts and stops nothing. Baton relies on the record, so set `inactive` only if the service cannot start
     /// there by itself. With a lease, `active` moves the permit there, and `inactive` ends it.
+    ///
+    /// For a managed service, `inactive` says that a host is off, and `active` names a primary that Baton cannot find.
     Set(SetArgs),
     /// Delete a service and its record; the service itself is not touched
     Delete(NameArgs),
+}
+
+/// Flags of `baton service pause` and `resume`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct PauseArgs {
+    /// The registered name
+    name: String,
+    /// Why; recorded with the change
+    #[arg(long, value_name = "TEXT", value_parser = parse_non_blank)]
+    reason: Option<String>,
+    #[command(flatten)]
+    change: ChangeArgs,
+}
+
+/// Flags of `baton service discard`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct DiscardArgs {
+    /// The registered name
+    name: String,
+    /// The region of the side
+    region: String,
+    /// Why its commits are not needed; recorded with the change
+    #[arg(long, value_name = "TEXT", value_parser = parse_non_blank)]
+    reason: String,
+    #[command(flatten)]
+    change: ChangeArgs,
 }
 
 /// Flags of `baton service set`.
@@ -70,6 +106,23 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
             output::print(&query.connection.client()?.get_service(&name, false).await?, query.output)
         }
         Command::Move(arguments) => moves::run(arguments).await,
+        Command::Pause(PauseArgs { name, reason, change }) => {
+            let (client, origin) = (change.connection.client()?, change.request.origin()?);
+            let result = client.pause_service(&name, &reason.unwrap_or_default(), &origin).await?;
+            let text = format!("is paused, and does not fail over until `baton service resume {name}`");
+            output::print(&AccessChanged::of(result, text), change.output)
+        }
+        Command::Resume(PauseArgs { name, reason, change }) => {
+            let (client, origin) = (change.connection.client()?, change.request.origin()?);
+            let result = client.resume_service(&name, &reason.unwrap_or_default(), &origin).await?;
+            output::print(&AccessChanged::of(result, "is not paused".to_owned()), change.output)
+        }
+        Command::Discard(DiscardArgs { name, region, reason, change }) => {
+            let (client, origin) = (change.connection.client()?, change.request.origin()?);
+            let result = client.discard_commits(&name, &region, &reason, &origin).await?;
+            let text = format!("may discard its own commits in {}", region.trim().to_lowercase());
+            output::print(&AccessChanged::of(result, text), change.output)
+        }
         Command::Set(arguments) => set(arguments).await,
         Command::Delete(arguments) => automation::change(KIND, "delete", arguments).await,
     }

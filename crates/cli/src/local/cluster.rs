@@ -10,9 +10,10 @@ use rustix::fs::{FlockOperation, flock};
 use rustix::process::Signal;
 use tokio::time::{Instant, sleep};
 
-use super::layout::{Layout, Role};
+use super::layout::{Layout, Member, Role};
 use super::manifest::Manifest;
 use super::process::{Process, describe_exit};
+use super::sides::{LocalSide, local_sides};
 use super::{ports, steps};
 use crate::failure::{Failure, io};
 
@@ -20,6 +21,7 @@ use crate::failure::{Failure, io};
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a process may take to exit before it is killed.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
+const LIST_TIMEOUT: Duration = Duration::from_millis(500);
 /// Pause between two checks.
 const POLL_INTERVAL: Duration = Duration::from_millis(25);
 /// How often to start the cluster. A chosen port may be taken before the server listens on it.
@@ -110,6 +112,41 @@ impl Cluster {
         logs.filter_map(|log| fs::read_to_string(log).ok()).any(|log| log.contains("cannot listen"))
     }
 
+    /// Starts the keepers that managed services on this machine lack, and returns their titles.
+    pub(crate) async fn start_keepers(&mut self) -> Result<Vec<String>, Failure> {
+        let client = self.client.clone().with_deadline(LIST_TIMEOUT);
+        let services = client.list_services(true).await.map(|list| list.services).unwrap_or_default();
+        let mut started = Vec::new();
+        for (service, lease) in services.iter().filter_map(|service| Some((service, service.lease.as_ref()?)))
+        {
+            for side in local_sides(service) {
+                // A keeper that somebody else has started may only be away.
+                let is_new = lease.permit == 0
+                    && lease.keepers.get(&side.region).is_some_and(|state| state == "missing");
+                let is_own = |process: &Process| {
+                    let Member { role, region, .. } = process.member();
+                    *region == side.region
+                        && matches!(role, Role::Keeper { service, .. } if *service == side.service)
+                };
+                if (is_new || self.layout.has_kept(&side)) && !self.processes.iter().any(is_own) {
+                    started.push(self.start_keeper(&side)?);
+                }
+            }
+        }
+        Ok(started)
+    }
+
+    fn start_keeper(&mut self, side: &LocalSide) -> Result<String, Failure> {
+        let baton = std::env::current_exe().map_err(io("cannot find the path of this program"))?;
+        let listen = ports::choose(&[], 1).map_err(io("no port is free"))?.concat();
+        let member = self.layout.keeper(&baton, &self.servers, side, &listen);
+        let member = member.map_err(|error| Failure::internal(error.to_string()))?;
+        let title = member.role.title();
+        self.processes.push(Process::start(member).map_err(io(format!("{title} cannot be started")))?);
+        self.write_manifest()?;
+        Ok(title)
+    }
+
     /// The addresses for `--servers`.
     pub(crate) fn servers(&self) -> &[String] {
         &self.servers
@@ -150,11 +187,17 @@ impl Cluster {
         manifest.write(&self.layout.dir).map_err(io("cluster.json cannot be written"))
     }
 
-    /// Ends all processes: first the agents, then what their steps left running, then the servers.
+    /// Ends all processes: first the agents, then what their steps left running, then the others.
     pub(crate) async fn stop(mut self) {
         self.end(|role| matches!(role, Role::Agent { .. })).await;
         steps::kill_step_processes(&self.layout.dir);
-        self.end(|role| matches!(role, Role::Server { .. })).await;
+        self.end(|_| true).await;
+        for Member { role, region, .. } in self.processes.iter().map(Process::member) {
+            if let Role::Keeper { service, .. } = role {
+                // A keeper that could not start has left nothing.
+                let _ = baton_agent::keeper::remove_rules(service, region);
+            }
+        }
         Manifest::remove(&self.layout.dir);
     }
 
@@ -180,9 +223,7 @@ impl Cluster {
 fn early_exit_failure(process: &mut Process) -> Option<Failure> {
     let status = process.ended()?;
     let member = process.member();
-    let log = fs::read_to_string(&member.log).unwrap_or_default();
-    let last = log.trim_end().lines().last().unwrap_or_default();
-    let message = format!("{} {}: {last}", member.role.title(), describe_exit(status));
+    let message = format!("{} {}: {}", member.role.title(), describe_exit(status), process.last_line());
     Some(Failure::internal(message).hint(format!("its log: {}", member.log.display())))
 }
 

@@ -6,6 +6,7 @@ use baton_identity::credentials::Credentials;
 use baton_identity::folder::Folder;
 
 use crate::local::certs::Certs;
+use crate::local::sides::LocalSide;
 
 /// One server per region, and the same number of agents in each.
 #[derive(Debug, Clone)]
@@ -25,6 +26,7 @@ pub(crate) struct Layout {
 pub(crate) enum Role {
     Server { id: u64, address: String },
     Agent { name: String },
+    Keeper { name: String, service: String },
 }
 
 /// What is needed to start a process.
@@ -49,6 +51,7 @@ impl Role {
         match self {
             Self::Server { id, .. } => ("server", id.to_string()),
             Self::Agent { name } => ("agent", name.clone()),
+            Self::Keeper { name, .. } => ("keeper", name.clone()),
         }
     }
 }
@@ -76,6 +79,28 @@ impl Layout {
             self.member(baton, role, region, &["--name", &name, "--servers", &addresses.join(",")])
         });
         servers.chain(agents).collect()
+    }
+
+    /// The keeper of one side of a service, with its certificate. Nothing is started.
+    pub(crate) fn keeper(
+        &self,
+        baton: &Path,
+        servers: &[String],
+        side: &LocalSide,
+        listen: &str,
+    ) -> Result<Member, baton_identity::Error> {
+        let LocalSide { service, region, address } = side;
+        let (name, servers) = (format!("{region}-{service}"), servers.join(","));
+        if let Some(dir) = self.certs().filter(|dir| !is_valid(&Folder::at(dir.join(&name)))) {
+            Certs { dir: &dir, cluster: "dev".to_owned(), servers: servers.clone() }.agent(region, &name)?;
+        }
+        let flags = ["--protect", &format!("{service}={address}"), "--listen", listen, "--servers", &servers];
+        Ok(self.member(baton, Role::Keeper { name, service: service.clone() }, region, &flags))
+    }
+
+    /// Whether this cluster has ever started the keeper of a side.
+    pub(crate) fn has_kept(&self, side: &LocalSide) -> bool {
+        self.dir.join("keepers").join(format!("{}-{}", side.region, side.service)).exists()
     }
 
     /// The folder with everybody's certificates.

@@ -90,6 +90,7 @@ fn entry(process: &Process) -> Entry {
     let (role, id, name, address) = match &member.role {
         Role::Server { id, address } => ("server", Some(*id), None, Some(address.clone())),
         Role::Agent { name } => ("agent", None, Some(name.clone()), None),
+        Role::Keeper { name, .. } => ("keeper", None, Some(name.clone()), None),
     };
     Entry {
         role: role.to_owned(),

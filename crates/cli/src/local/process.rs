@@ -46,6 +46,12 @@ impl Process {
         self.child.id()
     }
 
+    /// The last line of its log.
+    pub(crate) fn last_line(&self) -> String {
+        let log = fs::read_to_string(&self.member.log).unwrap_or_default();
+        log.trim_end().lines().last().unwrap_or_default().to_owned()
+    }
+
     /// The exit status, if the process has ended.
     pub(crate) fn ended(&mut self) -> Option<ExitStatus> {
         if self.ended.is_none() {

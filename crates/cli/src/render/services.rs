@@ -45,6 +45,7 @@ impl Data for ServiceDetails {
         let keepers = service.lease.iter().flat_map(|lease| &lease.keepers);
         let keepers = Vec::from_iter(keepers.map(|(region, state)| format!("{region} {state}")));
         let fields = [
+            ("health:", Some(format_health(service))),
             ("owner:", service.owner.clone()),
             ("description:", service.description.clone()),
             ("limits:", format_limits(service.limits)),
@@ -65,7 +66,13 @@ impl Data for ServiceDetails {
             problems.extend((!problems.contains(&problem)).then_some(problem));
         }
         let problems = problems.into_iter().map(|problem| finding("", problem, false));
-        join_paragraphs([head, render_regions(service), problems.collect(), source.collect()])
+        join_paragraphs([
+            head,
+            render_sides(service),
+            render_regions(service),
+            problems.collect(),
+            source.collect(),
+        ])
     }
 
     fn names(&self) -> Vec<String> {
@@ -75,7 +82,8 @@ impl Data for ServiceDetails {
 
 /// A row for each service, and the problems below the table.
 fn render_list(services: &[Service]) -> String {
-    let mut table = Table::new(&["SERVICE", "ACTIVE", "INACTIVE", "UNKNOWN", "LIMITS", "CHANGED BY"]);
+    let mut table =
+        Table::new(&["SERVICE", "ACTIVE", "INACTIVE", "UNKNOWN", "LIMITS", "CHANGED BY", "HEALTH"]);
     let mut problems = String::new();
     for service in services {
         let regions = |state| {
@@ -90,11 +98,37 @@ fn render_list(services: &[Service]) -> String {
             regions(ServiceState::Unknown),
             or_dash(format_limits(service.limits)),
             or_dash(service.changed_by.as_ref()),
+            format_health(service),
         ];
         table.row(cells.map(|text| Cell::new(text, style)));
         problems.extend(service.problems.iter().map(|problem| finding("", problem, false)));
     }
     join_paragraphs([table.text(), problems])
+}
+
+fn format_health(service: &Service) -> String {
+    let since = service.down_since.map(|since| format!(" since {since}")).unwrap_or_default();
+    format!("{}{since}{}", service.health, if service.needs_person { ", and needs a person" } else { "" })
+}
+
+/// A row for each side of a managed service.
+fn render_sides(service: &Service) -> String {
+    let mut table = Table::new(&["SIDE", "SHOULD BE", "STATUS", "CLIENTS", "POSITION", "LINEAGE", "BEHIND"]);
+    let has_primary = service.sides.iter().any(|side| side.primary);
+    for side in &service.sides {
+        let other = if side.open.is_some() { "standby" } else { "stopped" };
+        let cells = [
+            side.region.clone(),
+            or_dash(has_primary.then_some(if side.primary { "primary" } else { other })),
+            format!("{}{}", side.role, if side.follows { ", follows" } else { "" }),
+            or_dash(side.open.map(|is_open| if is_open { "allowed" } else { "refused" })),
+            or_dash(side.position),
+            or_dash(side.lineage.as_ref()),
+            or_dash(side.loss_ms.map(|ms| baton_plan::duration::format(ms.next_multiple_of(100)))),
+        ];
+        table.row(cells.map(Cell::from));
+    }
+    if service.sides.is_empty() { String::new() } else { table.text() }
 }
 
 /// A row for each region, with the recovery from its loss, and the reasons below the table.

@@ -25,6 +25,8 @@ pub struct MoveOptions {
     pub mode: Option<Mode>,
     /// Change nothing, and add forecasts.
     pub dry_run: bool,
+    /// Make `to` the primary of one managed service, whatever that loses.
+    pub accept_loss: bool,
 }
 
 impl Client {
@@ -33,9 +35,18 @@ impl Client {
     /// # Errors
     /// [`Error::NotFound`] for a service or a region; else as for every write.
     pub async fn move_services(&self, options: &MoveOptions, origin: &Origin) -> Result<MoveList, Error> {
-        let MoveOptions { services, from, to, home, mode, dry_run } = options.clone();
+        let MoveOptions { services, from, to, home, mode, dry_run, accept_loss } = options.clone();
         if from.iter().chain(&to).any(|region| region.trim().is_empty()) {
             return Err(Error::Usage("the name of a region is empty; nothing was moved".into()));
+        }
+        if accept_loss {
+            let ([name], Some(to), None, None, false, false) = (&services[..], to, from, mode, home, dry_run)
+            else {
+                let usage = "a loss is accepted for one service and the region that takes over, and takes no other option";
+                return Err(Error::Usage(format!("{usage}; nothing was moved")));
+            };
+            let answer = self.steer_service(name, "accept_loss", &to, "", origin).await?;
+            return Ok(convert::view(answer.moves.unwrap_or_default()));
         }
         let [from, to, mode] = [from, to, mode.map(|mode| mode.to_string())].map(Option::unwrap_or_default);
         let (request_id, operator) = (origin.request_id.clone(), origin.operator.clone());

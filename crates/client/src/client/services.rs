@@ -6,6 +6,8 @@ use crate::view::{ChangeResult, ServiceDetails, ServiceList};
 use crate::{Client, Error, Origin, convert};
 
 const KIND: &str = "service";
+/// The coordinator waits a few seconds in each round.
+const PAUSE_ROUNDS: usize = 8;
 
 impl Client {
     /// All services, with their state in each region.
@@ -49,6 +51,72 @@ impl Client {
         };
         let answer = self.ask(Some(&origin.request_id), request, rpc!(set_service)).await?;
         Ok(ChangeResult { name: name.to_owned(), revision: answer.revision })
+    }
+
+    /// Lets Baton start nothing for a managed service. Returns once its servers and keepers may be stopped.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] if a run or a keeper holds that up; the pause then counts. Else as for [`Client::resume_service`].
+    pub async fn pause_service(
+        &self,
+        name: &str,
+        reason: &str,
+        origin: &Origin,
+    ) -> Result<ChangeResult, Error> {
+        let mut pending = String::new();
+        for _ in 0..PAUSE_ROUNDS {
+            let answer = self.steer_service(name, "pause", "", reason, origin).await?;
+            if answer.pending.is_empty() {
+                return Ok(ChangeResult { name: name.to_owned(), revision: answer.revision });
+            }
+            pending = answer.pending;
+        }
+        Err(Error::Refused(format!(
+            "{name} is paused, but do not stop its servers or keepers before this command succeeds: {pending}"
+        )))
+    }
+
+    /// Ends the pause of a managed service.
+    ///
+    /// # Errors
+    /// [`Error::NotFound`] for the service; [`Error::Refused`] if it is not managed; else as for every write.
+    pub async fn resume_service(
+        &self,
+        name: &str,
+        reason: &str,
+        origin: &Origin,
+    ) -> Result<ChangeResult, Error> {
+        let answer = self.steer_service(name, "resume", "", reason, origin).await?;
+        Ok(ChangeResult { name: name.to_owned(), revision: answer.revision })
+    }
+
+    /// Lets a side of a managed service discard the commits that the primary lacks, so that it can follow.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] for the primary, or for a side that follows; else as for [`Client::resume_service`].
+    pub async fn discard_commits(
+        &self,
+        name: &str,
+        region: &str,
+        reason: &str,
+        origin: &Origin,
+    ) -> Result<ChangeResult, Error> {
+        let answer = self.steer_service(name, "discard", region, reason, origin).await?;
+        Ok(ChangeResult { name: name.to_owned(), revision: answer.revision })
+    }
+
+    pub(super) async fn steer_service(
+        &self,
+        name: &str,
+        wish: &str,
+        region: &str,
+        reason: &str,
+        origin: &Origin,
+    ) -> Result<api::SteerServiceResponse, Error> {
+        let [name, wish, region, reason] = [name, wish, region, reason].map(str::to_owned);
+        let (request_id, operator) = (origin.request_id.clone(), origin.operator.clone());
+        let request = api::SteerServiceRequest { request_id, operator, name, wish, region, reason };
+        self.with_whole_deadline().ask(Some(&origin.request_id), request, rpc!(steer_service)).await
     }
 
     /// An older coordinator calls every request about a service invalid. This replaces that error with its cause.

@@ -26,6 +26,9 @@ macro_rules! views {
 views! {
     wire;
 
+    // Services
+    ManagedSideView => ServiceSide { region, host, port, primary, role, position, lineage, follows, open, loss_ms }
+
     // Plans
     RegisterPlanResponse => Registration { kind, plan = name, plan_version = version, unchanged, revision }
     ListPlansResponse => PlanList { plans, last_backup_at = last_backup_ms, revision }

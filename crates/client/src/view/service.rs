@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{PlanReadiness, ReadinessProblem, ServiceState, Time};
+use super::{Health, PlanReadiness, ReadinessProblem, ServiceState, Time};
 
 /// Services, sorted by name.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
@@ -34,6 +34,16 @@ pub struct ServiceDetails {
 pub struct Service {
     /// Its name.
     pub name: String,
+    /// How it is, as its clients would say.
+    #[schemars(with = "Health")]
+    pub health: String,
+    /// When it was first found down, while it is down.
+    pub down_since: Option<Time>,
+    /// Whether Baton has called a person about it. Its problems name the command that continues.
+    pub needs_person: bool,
+    /// Its sides in the order of its file, if Baton manages it.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub sides: Vec<ServiceSide>,
     /// Its state in each of its regions.
     #[schemars(with = "BTreeMap<String, ServiceState>")]
     pub regions: BTreeMap<String, String>,
@@ -70,6 +80,32 @@ pub struct Service {
     pub source: String,
 }
 
+/// One server of a managed service.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct ServiceSide {
+    /// Its region.
+    pub region: String,
+    /// The host to which clients connect.
+    pub host: Option<String>,
+    /// The port to which clients connect.
+    pub port: Option<u32>,
+    /// Whether its data counts, even while it is down.
+    pub primary: bool,
+    /// The present answer of `status`: `primary`, `standby`, `starting`, `stopped` or `unknown`.
+    pub role: String,
+    /// The position that it has last reported.
+    pub position: Option<u64>,
+    /// The history to which that position belongs.
+    pub lineage: Option<String>,
+    /// Whether it receives the writes of the primary.
+    pub follows: bool,
+    /// Whether the lease lets clients reach it, if the service has one.
+    pub open: Option<bool>,
+    /// The time of writes that a move to it would lose at most, if that is known.
+    pub loss_ms: Option<u64>,
+}
+
 /// The lease by which only one side of a service answers clients.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
@@ -97,6 +133,11 @@ pub struct ServiceLimits {
 }
 
 impl Service {
+    /// Its health as an enum.
+    pub fn health(&self) -> Health {
+        Health::from_name(&self.health)
+    }
+
     /// The regions in which it has this state.
     pub fn regions_in(&self, state: ServiceState) -> Vec<&str> {
         let regions = self.regions.iter().filter(|(_, name)| ServiceState::from_name(name) == state);

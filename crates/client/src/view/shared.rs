@@ -5,10 +5,10 @@ use serde::Serialize;
 
 use super::Time;
 
-/// The result of a change to a region or a resource.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+/// The result of a change to a region, a resource or a service.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct ChangeResult {
-    /// The name of the region or the resource.
+    /// Its name.
     pub name: String,
     /// The log index of the change.
     pub revision: u64,

@@ -87,6 +87,9 @@ named_enums! {
     /// The state of a service in one region.
     ServiceState { Active, Inactive, Unknown }
 
+    /// How a service is. `degraded` means that it serves, but could not fail over.
+    Health { Serving, Degraded, Down, Paused, Unknown }
+
     /// The kind of a registered automation.
     AutomationKind { Trigger, Notification, Drill, Dataset, Service }
 

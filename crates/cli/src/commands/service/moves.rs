@@ -37,6 +37,9 @@ pub(crate) struct MoveArgs {
     /// How the old side is treated [default: graceful, unless it is down or silent]
     #[arg(long, value_parser = ["graceful", "ungraceful"])]
     mode: Option<String>,
+    /// Make that region the primary of a managed service, whatever writes it lacks
+    #[arg(long, requires = "to", conflicts_with_all = ["from", "mode", "dry_run"])]
+    accept_loss: bool,
     /// Print the order, the forecast and the loss of each service, and change nothing
     #[arg(long, conflicts_with = "wait")]
     dry_run: bool,
@@ -53,7 +56,8 @@ pub(crate) struct MoveArgs {
 }
 
 pub(super) async fn run(arguments: MoveArgs) -> Result<Exit, Failure> {
-    let MoveArgs { names, from, to, home, mode, dry_run, wait, patience, yes, change } = arguments;
+    let MoveArgs { names, from, to, home, mode, accept_loss, dry_run, wait, patience, yes, change } =
+        arguments;
     if !wait && (patience.stay || patience.wait_timeout.is_some()) {
         return Err(Failure::usage("--stay and --wait-timeout need --wait"));
     }
@@ -61,6 +65,7 @@ pub(super) async fn run(arguments: MoveArgs) -> Result<Exit, Failure> {
     let mut options = MoveOptions::default();
     (options.services, options.from, options.to, options.home) = (names, from, to, home);
     (options.mode, options.dry_run) = (mode.as_deref().map(Mode::from_name), dry_run);
+    options.accept_loss = accept_loss;
     if !dry_run && !yes && prompt::is_at_terminal() {
         confirm(&client, options.clone(), &origin).await?;
     }
@@ -81,6 +86,18 @@ fn has(list: &MoveList, status: MoveStatus) -> bool {
 }
 
 async fn confirm(client: &Client, mut options: MoveOptions, origin: &Origin) -> Result<(), Failure> {
+    if let (true, [name], Some(to)) = (options.accept_loss, &options.services[..], &options.to) {
+        let to = to.trim().to_lowercase();
+        let sides = client.get_service(name, false).await?.service.sides;
+        let loss_ms = sides.iter().find(|side| side.region == to).and_then(|side| side.loss_ms);
+        let loss = loss_ms
+            .map_or("an unknown time".to_owned(), |ms| format!("up to {}", baton_plan::duration::format(ms)));
+        return prompt::confirm(
+            &format!("{name} loses {loss} of writes. Type {to} to accept that:"),
+            &to,
+            "nothing was moved",
+        );
+    }
     options.dry_run = true;
     let preview = client.move_services(&options, origin).await?;
     if !has(&preview, MoveStatus::Planned) {

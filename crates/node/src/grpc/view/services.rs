@@ -45,6 +45,8 @@ fn side(service: &ManagedService<'_>, side: &ManagedSide) -> api::ManagedSideVie
     let status = service.record.sides.get(region).and_then(|side| side.status.as_ref());
     api::ManagedSideView {
         region: region.to_owned(),
+        host: side.values.get("host").cloned().unwrap_or_default(),
+        port: side.values.get("port").and_then(|port| port.parse().ok()),
         role: service.role(region).map_or("unknown", Role::word).to_owned(),
         primary: service.writer() == Some(region),
         position: status.and_then(|status| status.position),
