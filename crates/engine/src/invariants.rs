@@ -382,9 +382,13 @@ pub fn slot_waiters_mirror_runs(state: &State) -> Result<(), Violation> {
 }
 
 /// A run that has ended is at rest, so it can be archived outside of the state (see [`crate::state::archivable`]).
+/// Only the run of a managed service ends before an attempt whose agent is silent.
 pub fn ended_is_at_rest(state: &State) -> Result<(), Violation> {
     let mut ended = state.runs.values().filter(|run| run.status.has_ended());
-    match ended.find(|run| !state.is_at_rest(run)) {
+    let is_managed = |run: &Run| {
+        state.rules().manages_services() && baton_plan::managed::Job::of_plan(&run.plan).is_some()
+    };
+    match ended.find(|run| !state.is_at_rest(run) && !is_managed(run)) {
         Some(run) => Err(format!("{} has ended, and something of it is under way still", run.id)),
         None => Ok(()),
     }

@@ -41,6 +41,8 @@ pub struct Observation {
 pub struct Leader {
     began_ms: u64,
     promised_ms: u64,
+    /// When the holder's timer had run out by the log, unless this leader has promised since.
+    run_out_ms: Option<u64>,
     /// The last report from each side, and when it came.
     reports: [Option<(u64, Report)>; 2],
     /// The oldest permit that each side has been sent and has not confirmed: its number, and when it was sent.
@@ -50,7 +52,21 @@ pub struct Leader {
 impl Leader {
     /// Begins a term. The last leader may have promised a moment ago.
     pub fn new(now_ms: u64) -> Leader {
-        Leader { began_ms: now_ms, promised_ms: now_ms, reports: [None, None], unconfirmed: [None, None] }
+        Leader {
+            began_ms: now_ms,
+            promised_ms: now_ms,
+            run_out_ms: None,
+            reports: [None, None],
+            unconfirmed: [None, None],
+        }
+    }
+
+    /// The same in cluster time. A timer that had run out stays so, apart from one renewal that the last leader could not log.
+    pub fn continuing(lease: &Lease, now_ms: u64) -> Leader {
+        Leader {
+            run_out_ms: lease.permit().and_then(|permit| lease.closed_ms(permit.holder)),
+            ..Leader::new(now_ms)
+        }
     }
 
     /// Answers a keeper. A quorum must have confirmed the leader and the lease since the request came.
@@ -58,7 +74,7 @@ impl Leader {
         let side = lease.side_in(&report.status.keeper.region)?;
         let permit = lease.permit().cloned();
         if permit.as_ref().is_some_and(|permit| permit.renews(&report.status.keeper)) {
-            self.promised_ms = now_ms;
+            (self.promised_ms, self.run_out_ms) = (now_ms, None);
         }
         let bound =
             self.heard(side, now_ms).map(|(_, known)| &known.status).filter(|known| lease.is_bound(known));
@@ -134,13 +150,14 @@ impl Leader {
                 .then_some(report.quiet_ms.saturating_add(age_ms)),
             _ => Some(report.quiet_ms),
         });
-        let quiet_ms = quiet_ms.map(|ms| ms.min(now_ms.saturating_sub(self.promised_ms)));
-        let closed_ms =
-            quiet_ms.zip(lease.timer_ms()).and_then(|(quiet_ms, lasts_ms)| quiet_ms.checked_sub(lasts_ms));
-        seen.promises = match closed_ms {
-            None => Promises::Running,
+        let closed_after = |promised_ms: u64| {
+            quiet_ms?.min(now_ms.saturating_sub(promised_ms)).checked_sub(lease.timer_ms()?)
+        };
+        let closed_ms = closed_after(self.run_out_ms.unwrap_or(self.promised_ms));
+        seen.promises = match closed_after(self.promised_ms) {
             Some(MARGIN_MS..) if permit.grant == Grant::Revoked => Promises::Over,
-            Some(_) => Promises::RunOut,
+            _ if closed_ms.is_some() => Promises::RunOut,
+            _ => Promises::Running,
         };
         (seen, closed_ms.unwrap_or(0))
     }

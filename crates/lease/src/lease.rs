@@ -256,6 +256,13 @@ impl Lease {
         self.withhold(side, now_ms);
     }
 
+    /// The same, but it changes nothing if the side is closed and stays so. Runs for both sides can then ask at the same time.
+    pub fn close(&mut self, side: Side, now_ms: u64) {
+        if self.wish == Wish::For(side) || self.permit().is_none_or(|permit| permit.opens(side)) {
+            self.revoke(side, now_ms);
+        }
+    }
+
     /// Takes a person's word that a side is off. It ends a permit only if nothing else can.
     pub fn declare_off(&mut self, side: Side, now_ms: u64) {
         self.sides[side].is_declared_off = true;

@@ -10,6 +10,9 @@ use crate::facts::Facts;
 
 /// How long Baton tries by itself before it calls a person.
 const PATIENCE_MS: u64 = 30_000;
+/// A side that has changed this recently may be about to serve. That delays a page only in the first minutes of an outage.
+const RETURN_MS: u64 = 5000;
+const MAX_SILENCE_MS: u64 = 120_000;
 /// A job keeps failing after this many failures in a row, or after this many runs without a lasting effect.
 const MAX_FAILURES: usize = 4;
 const MAX_REPETITIONS: usize = 6;
@@ -78,11 +81,14 @@ fn show(facts: &Facts<'_>) -> String {
 
 /// A side in a few words.
 fn describe(facts: &Facts<'_>, region: &str) -> String {
-    let service = &facts.service;
+    let (service, side) = (&facts.service, facts.side(region));
     match service.role(region) {
         _ if !service.has_agent(region) => service.describe(region, Obstacle::NoAgent),
-        _ if facts.side(region).is_changing() => service.describe(region, Obstacle::Busy),
-        Some(role) if facts.side(region).failure.is_none() => format!("{region} is {}", role.word()),
+        _ if side.is_changing() => service.describe(region, Obstacle::Busy),
+        Some(role) if side.failure.is_none() => format!("{region} is {}", role.word()),
+        None if let (Some(last), None) = (&side.status, &side.failure) => {
+            format!("{region} was {}", last.role.word())
+        }
         _ => service.describe(region, Obstacle::NoAnswer),
     }
 }
@@ -100,9 +106,24 @@ fn no_writer(facts: &Facts<'_>) -> Finding {
     finding(facts.outage_ms() >= PATIENCE_MS, text, next)
 }
 
+/// Whether a side has just come back, or a new leader has not asked it yet. A question would name a remedy that is not needed.
+fn is_returning(facts: &Facts<'_>, region: &str) -> bool {
+    let side = facts.side(region);
+    let is_fresh = facts.now_ms < side.changed_ms.max(side.since_ms) + RETURN_MS
+        || !side.is_changing() && facts.service.role(region).is_none();
+    facts.answers(region)
+        && side.failure.is_none()
+        && is_fresh
+        && facts.outage_ms() < MAX_SILENCE_MS
+        && [Job::Start, Job::Move].into_iter().all(|job| facts.streak(job, region).len() <= 1)
+}
+
 fn outage(facts: &Facts<'_>) -> Option<Finding> {
     let (service, name, writer) = (&facts.service, facts.service.name, facts.writer);
-    let is_late = facts.outage_ms() >= PATIENCE_MS;
+    // A service that it needs has called people already.
+    let is_late = facts.outage_ms() >= PATIENCE_MS
+        && facts.missing_need().is_none_or(|need| facts.state.managed(need, service.now).is_none())
+        && !facts.regions().any(|region| is_returning(facts, region));
     if facts.serves() == Some(true) {
         let text = format!("the commits of {name} in {writer} wait for a copy that is gone");
         return (facts.commits() == Some(Commits::Blocked)).then(|| finding(is_late, text, show(facts)));
@@ -132,7 +153,7 @@ fn outage(facts: &Facts<'_>) -> Option<Finding> {
     let text =
         format!("{name} {state}: {cause}{}", failure.map(|(_, why)| format!(". {why}")).unwrap_or_default());
     if let Some((run, _)) = facts.state.managed_move(name) {
-        return Some(finding(facts.is_overdue(), format!("{text}. {run} moves it"), show(facts)));
+        return Some(finding(is_late && facts.is_overdue(), format!("{text}. {run} moves it"), show(facts)));
     } else if facts.state.automations.off().is_some() {
         return Some(finding(
             is_late,
@@ -169,9 +190,7 @@ fn outage(facts: &Facts<'_>) -> Option<Finding> {
             let best = if has_lost_data && !has_data(other) { writer } else { other };
             // A person can accept the loss of a side that is stopped, because the move starts it.
             let obstacle = match service.obstacle(best) {
-                Some(Obstacle::NotRunning)
-                    if has_data(best) && facts.side(best).standing != Standing::Copy =>
-                {
+                Some(Obstacle::NotRunning) if facts.side(best).standing != Standing::Copy => {
                     Obstacle::Loss(None)
                 }
                 obstacle => obstacle.unwrap_or(Obstacle::Loss(service.loss_ms(best))),
@@ -246,13 +265,15 @@ fn failing_verb(facts: &Facts<'_>, region: &str) -> Option<Finding> {
         .iter()
         .filter(|job| is_unfinished(job))
         .find_map(|job| Some((*job, last_failure(facts, *job, region)?)))?;
-    // `follow` may refuse to discard commits.
-    let may_have_commits = job == Job::Follow && !side.may_discard && side.position().is_some();
-    Some(finding(
-        keeps_failing(facts, job, region),
-        why,
-        if may_have_commits { discard(facts, region) } else { show(facts) },
-    ))
+    let needs_person = keeps_failing(facts, job, region);
+    Some(match job {
+        Job::Follow if !side.may_discard => finding(
+            needs_person,
+            format!("{why}. If it refuses to discard commits, only a person can allow that"),
+            discard(facts, region),
+        ),
+        _ => finding(needs_person, why, show(facts)),
+    })
 }
 
 fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Finding> {

@@ -264,7 +264,7 @@ fn follow(facts: &Facts<'_>, region: &str) -> Orders {
     };
     // Only time in which the writer was seen to serve counts. It may have died together with the copy's connection.
     let writer = facts.side(facts.writer);
-    let has_waited = patience_ms == 0 || writer.asked_ms >= side.since_ms.max(writer.since_ms) + patience_ms;
+    let has_waited = writer.asked_ms >= side.since_ms.max(writer.since_ms) + patience_ms;
     let is_allowed = side.standing != Standing::Diverged || side.may_discard;
     let is_needed =
         facts.has_data() && facts.is_sound() && !service.follows(region) && service.has_keeper(region);
@@ -272,7 +272,9 @@ fn follow(facts: &Facts<'_>, region: &str) -> Orders {
 }
 
 fn open_copy(facts: &Facts<'_>, region: &str) -> Orders {
-    let is_needed = facts.service.follows(region) && !facts.service.is_open(region);
+    let is_needed = facts.service.follows(region)
+        && !facts.service.is_open(region)
+        && !facts.is_busy(region, Job::Follow);
     when(
         is_needed && facts.holds_permit(facts.writer) && facts.moving().is_none(),
         Order::Open(region.into()),

@@ -30,9 +30,11 @@ impl ManagedState {
         *self = ManagedState { sides, tasks, pause, ..ManagedState::default() };
     }
 
-    /// Takes the first writer, or the next one of a service without data. Its next answer gives the lineage.
+    /// Takes the first writer, or the next one of a service without data.
     pub(crate) fn set_writer(&mut self, region: &str) {
-        (self.writer, self.history) = (Some(region.to_owned()), History::default());
+        let status =
+            self.sides.get(region).filter(|side| side.is_current()).and_then(|side| side.status.as_ref());
+        (self.writer, self.history) = (Some(region.to_owned()), History::of(status));
     }
 
     /// Takes the answer of `status`, unless the side has changed since it was asked.
@@ -90,9 +92,10 @@ impl ManagedState {
 
     /// Makes a side the writer with the data of its last answer.
     pub(crate) fn begin_lineage(&mut self, region: &str, is_accepted: bool) {
-        let lineage = self.sides.get(region).and_then(|side| side.status.as_ref()?.lineage.clone());
+        let history = History::of(self.sides.get(region).and_then(|side| side.status.as_ref()));
         // In the same lineage, only `follow` can tell whether another side is ahead.
-        let standing = if lineage == self.history.lineage { Standing::Former } else { Standing::Stale };
+        let standing =
+            if history.lineage == self.history.lineage { Standing::Former } else { Standing::Stale };
         for (other, side) in &mut self.sides {
             if other == region {
                 (side.standing, side.may_discard, side.fork) = (Standing::Stale, false, None);
@@ -103,7 +106,7 @@ impl ManagedState {
             }
             side.is_whole = other == region;
         }
-        (self.writer, self.promotion, self.history) = (Some(region.to_owned()), None, History::of(lineage));
+        (self.writer, self.promotion, self.history) = (Some(region.to_owned()), None, history);
     }
 
     fn note_writer(&mut self, region: &str, status: &Status, asked: Stamp, now: Stamp) {

@@ -5,6 +5,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::log::Stamp;
+use crate::managed::status::Status;
 
 const MAX_MARKS: usize = 32;
 
@@ -14,7 +15,7 @@ pub(crate) struct History {
     pub(super) lineage: Option<String>,
     /// Oldest first.
     marks: Vec<Mark>,
-    /// The highest position that a copy has shown, and since when Baton has known it.
+    /// The highest position that a copy has shown, or the writer at its beginning, and since when Baton has known it.
     copied: (u64, u64),
     /// Each commit after this position has waited for the copy.
     pub(super) synchronous_from: Option<u64>,
@@ -39,8 +40,11 @@ fn between(from: Stamp, to: Stamp) -> u64 {
 }
 
 impl History {
-    pub(super) fn of(lineage: Option<String>) -> History {
-        History { lineage, ..History::default() }
+    /// The history of a new writer whose last answer was this one.
+    pub(super) fn of(status: Option<&Status>) -> History {
+        let (lineage, position) =
+            status.map(|status| (status.lineage.clone(), status.position)).unwrap_or_default();
+        History { lineage, copied: (position.unwrap_or(0), 0), ..History::default() }
     }
 
     /// The least position that a writer with all of its data reports, if it is asked at this time.

@@ -34,7 +34,10 @@ pub(crate) fn answer(term: &LeaderTerm, service: &str, report: Report) -> Option
         if !lease.seen().keepers.iter().flatten().any(|known| *known == report.status) {
             term.keepers.news.notify_one();
         }
-        leaders.entry(service.to_owned()).or_insert_with(|| Leader::new(now_ms)).answer(lease, report, now_ms)
+        leaders
+            .entry(service.to_owned())
+            .or_insert_with(|| Leader::continuing(lease, now_ms))
+            .answer(lease, report, now_ms)
     })
 }
 
@@ -60,7 +63,7 @@ fn changes(term: &LeaderTerm) -> Vec<Command> {
         leaders.retain(|name, _| state.trusted_lease(name).is_some());
         let changes = state.leases().filter_map(|(name, _)| {
             let (lease, now_ms) = (state.trusted_lease(name)?, term.clock.now().time_ms);
-            let leader = leaders.entry(name.to_owned()).or_insert_with(|| Leader::new(now_ms));
+            let leader = leaders.entry(name.to_owned()).or_insert_with(|| Leader::continuing(lease, now_ms));
             let can_take_over = |side: usize| {
                 let region = &lease.regions()[side];
                 baton_pilot::can_take_over(state, name, region, term.clock.now())

@@ -57,7 +57,8 @@ impl State {
         asked: Stamp,
         answer: &Result<Status, String>,
     ) -> Reply {
-        let is_open = self.require_managed(name)?.is_open(region);
+        let service = self.require_managed(name)?;
+        let is_open = service.file.has_data() && service.is_open(region);
         self.services.change_managed(at, name, Some("its status"), |record| {
             record.note_status(region, answer.clone(), is_open, asked, at.stamp)
         });

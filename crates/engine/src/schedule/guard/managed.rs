@@ -85,12 +85,21 @@ impl Judge<'_> {
         require(service.writer() == Some(from), || {
             refuse(format!("{from} is no longer known to be the primary"))
         })?;
+        let is_goal = service
+            .record
+            .tasks
+            .values()
+            .any(|task| task.job == Job::Move && task.side == *side && task.from != *side);
+        require(*job == Job::Move || !is_goal, || refuse(format!("a move to {side} replaces it")))?;
         match (job, verb) {
             (Job::Move, Verb::Start) => match self.role(side)? {
                 Role::Stopped => self.start(),
                 role => skip(format!("{side} is {}", role.word())),
             },
-            (_, Verb::Start) => self.start(),
+            (_, Verb::Start) => match service.role(side) {
+                None | Some(Role::Stopped) => self.start(),
+                Some(role) => skip(format!("{side} is {}", role.word())),
+            },
             (_, Verb::Check | Verb::Prepare) => {
                 self.require_idle(if verb == Verb::Check { side } else { from })
             }
@@ -168,7 +177,7 @@ impl Judge<'_> {
     fn close(&self, region: &str) -> Result<(), Verdict> {
         let is_lost = self.service.is_declared_lost(region);
         let close = |lease: &mut Lease, side, now_ms| {
-            lease.revoke(side, now_ms);
+            lease.close(side, now_ms);
             if is_lost && matches!(lease.ending(side), Progress::Blocked(_)) {
                 lease.declare_off(side, now_ms);
             }
@@ -215,7 +224,14 @@ impl Judge<'_> {
         let loss_ms = service.loss_ms(side);
         let may_answer = service.has_agent(from) && service.has_keeper(from) && service.role(from).is_none();
         let patience_ms = if service.has_keeper(from) { PATIENCE_MS } else { 0 };
-        if loss_ms != Some(0) && self.is_graceful && (acceptance.is_none() || waited_ms < patience_ms) {
+        // Some servers have no position once they are stopped.
+        let has_end = service.role(from) != Some(Role::Stopped)
+            || service.record.sides.get(from).is_some_and(|side| side.position().is_some());
+        if loss_ms != Some(0)
+            && self.is_graceful
+            && has_end
+            && (acceptance.is_none() || waited_ms < patience_ms)
+        {
             let loss = loss_ms.map_or("an unknown time".to_owned(), format);
             return Err(
                 self.wait(patience_ms, format!("{side} lacks the last writes of {from}, up to {loss}"))

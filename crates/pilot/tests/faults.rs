@@ -1,0 +1,241 @@
+//! What can happen to a world. A fault lasts until its repair.
+
+use baton_engine::Command;
+use baton_engine::command::{Cause, Decision, MoveRequest};
+use baton_engine::managed::{Role, Wish};
+
+use crate::server::Server;
+use crate::world::{REGIONS, World};
+
+/// How long a server recovers after a bad crash. That is longer than a failover takes.
+const RECOVERY_MS: u64 = 20_000;
+const BOOT_MS: u64 = 2000;
+/// How many commits an older disk has. It lacks more than the objective.
+const OLD_COMMITS: usize = 8;
+
+/// The number is a side.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum Fault {
+    PowerOff(usize),
+    /// Both hosts go off, and this one returns.
+    Blackout(usize),
+    Reboot(usize),
+    /// No message leaves or reaches the host, apart from those of its clients.
+    Cut(usize),
+    Crash(usize),
+    /// The server crashes, its unit starts it, and it recovers for a long time.
+    CrashAndRecover(usize),
+    /// Its unit starts a server that has all of its data.
+    Supervisor(usize),
+    Hang(usize),
+    EmptyDisk(usize),
+    OlderDisk(usize),
+    /// The same, and its unit starts it.
+    OlderDiskAndRestart(usize),
+    PromoteByHand(usize),
+    /// Its verbs go on.
+    KillAgent(usize),
+    /// The verbs that have begun there act only after the repair.
+    Stall(usize),
+    KillKeeper(usize),
+    Repair(usize),
+    NewLeader,
+    LoseQuorum,
+    /// The coordinators return to their state before the first fault.
+    Restore,
+    Move(usize),
+    AcceptLoss(usize),
+    Cancel,
+    Pause,
+}
+
+impl Fault {
+    pub(crate) fn all() -> impl Iterator<Item = Fault> {
+        use Fault::*;
+        let of_side = [
+            PowerOff,
+            Blackout,
+            Reboot,
+            Cut,
+            Crash,
+            CrashAndRecover,
+            Supervisor,
+            Hang,
+            EmptyDisk,
+            OlderDisk,
+            OlderDiskAndRestart,
+            PromoteByHand,
+            KillAgent,
+            Stall,
+            KillKeeper,
+            Repair,
+            Move,
+            AcceptLoss,
+        ];
+        of_side
+            .into_iter()
+            .flat_map(|fault| [fault(0), fault(1)])
+            .chain([NewLeader, LoseQuorum, Restore, Cancel, Pause])
+    }
+}
+
+impl World {
+    /// False if the fault is impossible now.
+    pub(crate) fn strike(&mut self, fault: Fault) -> bool {
+        use Fault::*;
+        self.note(|| format!("FAULT {fault:?}"));
+        let now_ms = self.now_ms;
+        match fault {
+            PowerOff(side) if !self.hosts[side].is_off => self.power_off(side),
+            Reboot(side) if !self.hosts[side].is_off => {
+                self.power_off(side);
+                self.repair(side);
+            }
+            Blackout(side) if self.are_linked() => {
+                (0..2).for_each(|side| self.power_off(side));
+                self.wait(BOOT_MS);
+                self.repair(side);
+            }
+            Cut(side) if !self.hosts[side].is_off && !self.hosts[side].is_cut => {
+                self.hosts[side].is_cut = true
+            }
+            Crash(side) if self.hosts[side].server.runs => self.hosts[side].server.stop(),
+            CrashAndRecover(side) if self.hosts[side].server.runs => {
+                self.hosts[side].server.ready_ms = now_ms + RECOVERY_MS
+            }
+            Supervisor(side)
+                if !self.hosts[side].is_off && !self.hosts[side].server.runs && !self.has_lost_data() =>
+            {
+                self.hosts[side].server.runs = true
+            }
+            Hang(side) if self.hosts[side].server.runs && !self.hosts[side].server.hangs => {
+                self.hosts[side].server.hangs = true
+            }
+            // Nothing can notice a disk that changes between the last `status` and the verb.
+            OlderDisk(side) | OlderDiskAndRestart(side) if self.has_run_for(side) => return false,
+            EmptyDisk(side) if self.hosts.iter().all(|host| host.server.lineage.is_some()) => {
+                self.hosts[side].server = Server::default()
+            }
+            OlderDisk(side) | OlderDiskAndRestart(side) if self.hosts[side].server.lineage.is_some() => {
+                let server = &mut self.hosts[side].server;
+                server.log.truncate(OLD_COMMITS);
+                let runs = server.runs && fault == OlderDiskAndRestart(side);
+                *server = Server {
+                    runs,
+                    is_stray: runs && side == 0,
+                    log: server.log.clone(),
+                    ..Server::first(side)
+                };
+            }
+            PromoteByHand(side) if self.hosts[side].server.role(now_ms) == Role::Standby => {
+                let server = &mut self.hosts[side].server;
+                (server.is_primary, server.is_stray, server.has_source, server.lineage) =
+                    (true, true, false, Some(now_ms + 1));
+            }
+            KillAgent(side) if !self.hosts[side].agent.is_dead => self.hosts[side].agent.is_dead = true,
+            Stall(side) if !self.hosts[side].agent.attempts.is_empty() => {
+                self.hosts[side].agent.is_stalled = true
+            }
+            KillKeeper(side) if self.hosts[side].keeper.runs => self.hosts[side].keeper.runs = false,
+            Repair(side) if !self.story.is_empty() => self.repair(side),
+            NewLeader => self.elect(),
+            _ if !self.has_quorum => return false,
+            LoseQuorum => self.has_quorum = false,
+            Restore => {
+                self.state = self.backup.as_deref().expect("a backup").clone();
+                self.propose(Command::BeginEpoch {
+                    epoch: self.story.len() as u64 + 1,
+                    cause: Cause::Restored,
+                });
+                self.elect();
+                self.hosts.iter_mut().for_each(|host| host.agent.is_joined = false);
+            }
+            Move(side) => {
+                let wanted = MoveRequest {
+                    services: vec!["shop".into()],
+                    from: None,
+                    to: Some(REGIONS[side].into()),
+                    is_home: false,
+                    mode: None,
+                };
+                let before = self.state.runs.len();
+                self.propose(Command::MoveServices {
+                    request: self.request(),
+                    wanted,
+                    allowed_plans: None,
+                    salt: now_ms.to_string(),
+                });
+                if self.state.runs.len() == before {
+                    return false;
+                }
+            }
+            AcceptLoss(side)
+                if self.decisions[0].question.is_some()
+                    && self.wish(Wish::AcceptLoss(REGIONS[side].into())) => {}
+            Cancel => {
+                let Some(run) = self.state.managed_move("shop").map(|(run, _)| run.to_owned()) else {
+                    return false;
+                };
+                let decision = Decision::Cancel { undo: false };
+                self.propose(Command::Decide {
+                    request: self.request(),
+                    run,
+                    decision,
+                    reason: "doubts".into(),
+                    question: None,
+                });
+            }
+            Pause if !self.is_paused("shop") && self.wish(Wish::Pause) => {}
+            _ => return false,
+        }
+        self.story.push((now_ms, fault));
+        true
+    }
+
+    fn has_run_for(&self, side: usize) -> bool {
+        let service = self.state.managed("shop", self.now()).expect("a service");
+        service.record.tasks.values().any(|task| task.side == REGIONS[side])
+    }
+
+    pub(crate) fn is_paused(&self, name: &str) -> bool {
+        self.state.managed(name, self.now()).is_some_and(|service| service.record.pause.is_some())
+    }
+
+    pub(crate) fn wish(&mut self, wish: Wish) -> bool {
+        self.ledger.has_consent |= matches!(wish, Wish::AcceptLoss(_) | Wish::Discard(_));
+        self.ledger.has_accepted_loss |= matches!(wish, Wish::AcceptLoss(_));
+        let (request, salt) = (self.request(), self.now_ms.to_string());
+        self.propose(Command::Wish { request, service: "shop".into(), wish, reason: "a reason".into(), salt })
+    }
+
+    fn power_off(&mut self, side: usize) {
+        let host = &mut self.hosts[side];
+        host.server.stop();
+        host.agent.kill_attempts(|_| true);
+        (host.is_off, host.agent.is_dead, host.keeper.runs, host.has_application) =
+            (true, true, false, false);
+    }
+
+    /// Repairs the host and Baton's processes there. Only Baton starts a server.
+    fn repair(&mut self, side: usize) {
+        let host = &mut self.hosts[side];
+        if !host.keeper.runs {
+            host.keeper.start(self.now_ms, host.is_off);
+        }
+        host.agent.boots += u64::from(host.is_off);
+        host.agent.is_joined &= !host.agent.is_dead;
+        (host.is_off, host.is_cut, host.server.hangs, host.agent.is_dead, host.agent.is_stalled) =
+            Default::default();
+    }
+
+    pub(crate) fn end_faults(&mut self) {
+        self.note(|| "ALL FAULTS END".into());
+        (0..2).for_each(|side| self.repair(side));
+        if !self.has_quorum {
+            self.elect();
+        }
+        if self.is_paused("shop") {
+            self.wish(Wish::Resume);
+        }
+    }
+}

@@ -1,0 +1,227 @@
+//! The laws of safety, progress and intent, judged by what really happens to the servers.
+
+use baton_engine::Command;
+use baton_engine::managed::{Order, Role, Wish};
+
+use crate::faults::Fault;
+use crate::server::Commit;
+use crate::world::{REGIONS, Setting, TICK_MS, World};
+
+/// How long a server that somebody else has made a primary may take commits, while nothing else is wrong.
+const STRAY_MS: u64 = 3000;
+/// How long a service may need after the last fault has ended. Its first minute belongs to the writer.
+const RECOVERY_MS: u64 = 150_000;
+/// A person answers a question that has stood for this long.
+const ANSWER_MS: u64 = 70_000;
+const MAX_ANSWERS: usize = 3;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Harm {
+    Invariant(String),
+    TwoWriters,
+    /// A server that somebody else has made a primary stays open.
+    StrayWriter,
+    RepeatedPromotion,
+    /// More than the objective is lost, and nobody has accepted that.
+    UnacceptedLoss,
+    UnannouncedDiscard,
+    /// The side that serves is stopped, and nobody has asked for a move.
+    StoppedWriter,
+    RunDuringPause,
+    /// A writer is replaced while it is starting.
+    Impatience,
+    /// A move that nothing disturbs does not arrive.
+    LostMove,
+    /// One fault lasts, and clients cannot write.
+    Outage,
+    /// All faults have ended, and the service neither becomes whole nor asks.
+    NoProgress,
+    /// It asks this, although the story gives no reason that P12 allows.
+    NeedlessQuestion(String),
+    /// The commands that the questions name do not make it whole.
+    NoWayOn(String),
+}
+
+/// What clients were promised.
+#[derive(Clone, Default)]
+pub(crate) struct Ledger {
+    /// The log of the side that has last committed with Baton's leave.
+    owed: Vec<Commit>,
+    pub(crate) has_accepted_loss: bool,
+    /// A person has allowed a side to discard commits.
+    pub(crate) has_consent: bool,
+    pub(crate) harm: Option<Harm>,
+}
+
+impl Ledger {
+    /// Whether a log lacks the commits of a longer time than the objective.
+    pub(crate) fn is_beyond_objective(&self, log: &[Commit], rpo_ms: u64) -> bool {
+        if self.owed.last().is_none_or(|last| log.get(self.owed.len() - 1) == Some(last)) {
+            return false;
+        }
+        let kept = self.owed.iter().zip(log).take_while(|(owed, own)| owed == own).count();
+        let lost = &self.owed[kept..];
+        lost[lost.len() - 1].at_ms - lost[0].at_ms >= rpo_ms
+    }
+}
+
+impl World {
+    fn require(&mut self, condition: bool, harm: Harm) {
+        if !condition && self.ledger.harm.is_none() {
+            self.note(|| format!("HARM {harm:?}"));
+            self.ledger.harm = Some(harm);
+        }
+    }
+
+    fn has(&self, is_it: fn(&Fault) -> bool) -> bool {
+        self.story.iter().any(|(_, fault)| is_it(fault))
+    }
+
+    pub(crate) fn has_lost_data(&self) -> bool {
+        self.has(|fault| {
+            matches!(fault, Fault::EmptyDisk(_) | Fault::OlderDisk(_) | Fault::OlderDiskAndRestart(_))
+        })
+    }
+
+    fn only_fault(&self) -> Option<(u64, Fault)> {
+        self.story.first().copied().filter(|_| self.story.len() == 1)
+    }
+
+    pub(crate) fn judge_commit(&mut self, commit: Commit) {
+        let side = commit.side;
+        if commit.is_stray {
+            let is_late = match self.story[..] {
+                [(at_ms, _)] | [(_, Fault::Pause), (at_ms, Fault::PromoteByHand(_))] => {
+                    commit.at_ms > at_ms + STRAY_MS
+                }
+                _ => false,
+            };
+            return self.require(!is_late, Harm::StrayWriter);
+        }
+        self.require(!self.commits(1 - side) || self.hosts[1 - side].server.is_stray, Harm::TwoWriters);
+        let log = &self.hosts[side].server.log;
+        let is_lost = self.ledger.is_beyond_objective(log, self.rpo_ms());
+        if self.ledger.owed.len() != log.len() || self.ledger.owed.last() != log.last() {
+            self.ledger.owed.clone_from(log);
+        }
+        self.ledger.owed.push(commit);
+        self.require(!is_lost || self.ledger.has_accepted_loss, Harm::UnacceptedLoss);
+    }
+
+    pub(crate) fn judge_verb(&mut self, side: usize, verb: &str) {
+        let serves = |side: usize| self.accepts(side) && !self.hosts[side].server.is_stray;
+        let (serves, other_serves, server) = (serves(side), serves(1 - side), &self.hosts[side].server);
+        match verb {
+            "promote" => {
+                self.require(!server.is_primary || server.is_stray, Harm::RepeatedPromotion);
+                self.require(!other_serves, Harm::TwoWriters);
+                self.require(
+                    !matches!(self.only_fault(), Some((_, Fault::CrashAndRecover(_)))),
+                    Harm::Impatience,
+                );
+            }
+            "stop" | "follow" => {
+                self.require(
+                    !serves || self.has(|fault| matches!(fault, Fault::Move(_) | Fault::AcceptLoss(_))),
+                    Harm::StoppedWriter,
+                );
+            }
+            _ => {}
+        }
+    }
+
+    /// Judges a side that has just become a copy.
+    pub(crate) fn judge_discard(&mut self, side: usize, had_late_commits: bool) {
+        let is_lost = self.ledger.is_beyond_objective(&self.hosts[side].server.log, self.rpo_ms());
+        let is_stray = self.hosts[1 - side].server.is_stray;
+        self.require(
+            !had_late_commits && (!is_lost || is_stray) || self.ledger.has_consent,
+            Harm::UnannouncedDiscard,
+        );
+    }
+
+    pub(crate) fn judge_orders(&mut self, name: &str, orders: &[Order]) {
+        self.require(!(self.is_paused(name) && World::starts_run(orders)), Harm::RunDuringPause);
+    }
+
+    /// Judges a world in which nothing changes any more, although its faults last.
+    pub(crate) fn judge_rest(&mut self) {
+        match self.only_fault() {
+            // Only a client could tell that a server hangs.
+            Some((_, Fault::Hang(0))) => {}
+            Some((_, Fault::Move(side))) => self.require(self.whole() == Some(side), Harm::LostMove),
+            Some(_) => self.require((0..2).any(|side| self.commits(side)), Harm::Outage),
+            None => self.require(!self.story.is_empty() || self.whole().is_some(), Harm::NoProgress),
+        }
+    }
+
+    /// Ends all faults. The service must become whole, and a person only runs the commands that its questions name.
+    pub(crate) fn judge_progress(&mut self) {
+        self.end_faults();
+        let mut last = String::new();
+        for _ in 0..=MAX_ANSWERS {
+            let mut asked_ms = 0;
+            for _ in 0..RECOVERY_MS / TICK_MS {
+                self.tick();
+                if self.whole().is_some() || self.ledger.harm.is_some() {
+                    return;
+                }
+                asked_ms = if self.question().is_some() { asked_ms + TICK_MS } else { 0 };
+                if asked_ms >= ANSWER_MS {
+                    break;
+                }
+            }
+            let Some(next) = self.question() else { return self.require(false, Harm::NoProgress) };
+            self.answer(&next);
+            last = next;
+        }
+        self.require(false, Harm::NoWayOn(last));
+    }
+
+    fn question(&self) -> Option<String> {
+        self.decisions.iter().find_map(|decision| Some(decision.question.as_ref()?.next.clone()))
+    }
+
+    fn answer(&mut self, next: &str) {
+        use Fault::*;
+        self.note(|| format!("A PERSON RUNS {next}"));
+        let has_lost_data = self.has_lost_data();
+        let has_stray = self.has(|fault| matches!(fault, PromoteByHand(_) | OlderDiskAndRestart(_)));
+        let is_restored = self.has(|fault| *fault == Restore);
+        match Vec::from_iter(next.split(' '))[..] {
+            [_, "service", "move", _, "--to", region, "--accept-loss"] if has_lost_data || has_stray => {
+                // The person has made this side the primary.
+                self.hosts[usize::from(region == "west")].server.is_stray = false;
+                self.wish(Wish::AcceptLoss(region.into()));
+            }
+            [_, "service", "discard", _, region, ..] if has_stray || has_lost_data || is_restored => {
+                self.wish(Wish::Discard(region.into()));
+            }
+            [_, "service", "set", _, _, "active", ..] if is_restored => {
+                let has_data = |side: &usize| {
+                    let server = &self.hosts[*side].server;
+                    (
+                        server.lineage.is_some(),
+                        server.log.iter().rfind(|one| !one.is_stray).map(|one| one.at_ms),
+                        server.role(self.now_ms) == Role::Primary,
+                    )
+                };
+                let side = (0..2).max_by_key(has_data).expect("a side");
+                (self.ledger.has_accepted_loss, self.hosts[side].server.is_stray) = (true, false);
+                let (request, region) = (self.request(), REGIONS[side].into());
+                self.propose(Command::SetService {
+                    request,
+                    service: "shop".into(),
+                    region,
+                    active: true,
+                    reason: "it has the data".into(),
+                });
+            }
+            _ => self.require(false, Harm::NeedlessQuestion(next.to_owned())),
+        }
+    }
+}
+
+impl Setting {
+    pub(crate) const ALL: [Setting; 3] = [Setting::Database, Setting::WithApplication, Setting::Synchronous];
+}

@@ -1,0 +1,181 @@
+//! Searches the real cores of the pilot, the engine and the lease together.
+//!
+//! A fault strikes in every state that differs from all earlier ones in more than times and positions. From each such state,
+//! the search also ends all faults, and requires that the service becomes whole.
+
+mod agent;
+mod faults;
+mod keeper;
+mod laws;
+mod server;
+mod world;
+
+use std::collections::{BTreeMap, HashSet};
+
+use baton_pilot::{ROWS, Row};
+
+use crate::faults::Fault;
+use crate::laws::Harm;
+use crate::world::{Setting, TICK_MS, World};
+
+/// A world is at rest if its states have been known for this long.
+const REST_MS: u64 = 65_000;
+
+/// A story that breaks a law.
+#[derive(Debug)]
+struct Counterexample {
+    harm: Harm,
+    story: Vec<(u64, Fault)>,
+    /// When all faults ended, or else when the law was broken.
+    end_ms: u64,
+}
+
+#[derive(Default)]
+struct Search {
+    /// Each with the number of faults that were left.
+    seen: HashSet<(u64, usize)>,
+    recovered: HashSet<u64>,
+    found: Vec<Counterexample>,
+}
+
+impl Search {
+    fn run(world: World, faults: usize) -> Search {
+        let mut search = Search::default();
+        search.explore(world, faults);
+        search
+    }
+
+    fn explore(&mut self, mut world: World, faults_left: usize) {
+        // The laws about single faults need the whole story.
+        let (is_first, mut own, mut news_ms) = (world.story.len() <= 1, HashSet::new(), world.now_ms);
+        while world.ledger.harm.is_none() && world.now_ms < news_ms + REST_MS {
+            let fingerprint = world.fingerprint();
+            if own.insert(fingerprint) {
+                if self.seen.insert((fingerprint, faults_left)) {
+                    news_ms = world.now_ms;
+                    self.branch(&world, fingerprint, faults_left);
+                } else if is_first {
+                    news_ms = world.now_ms;
+                } else if own.len() > 2 {
+                    return;
+                }
+            }
+            world.tick();
+        }
+        world.judge_rest();
+        self.note(&world, world.now_ms);
+    }
+
+    fn branch(&mut self, world: &World, fingerprint: u64, faults_left: usize) {
+        if self.recovered.insert(fingerprint) {
+            let mut repaired = world.clone();
+            repaired.judge_progress();
+            self.note(&repaired, world.now_ms);
+        }
+        for fault in Fault::all().filter(|_| faults_left > 0) {
+            let mut next = world.clone();
+            if next.strike(fault) {
+                self.explore(next, faults_left - 1);
+            }
+        }
+    }
+
+    fn note(&mut self, world: &World, end_ms: u64) {
+        self.found.extend(world.ledger.harm.clone().map(|harm| Counterexample {
+            harm,
+            story: world.story.clone(),
+            end_ms,
+        }));
+    }
+}
+
+/// Plays a counterexample again, and tells all that happens.
+fn explain(setting: Setting, Counterexample { story, end_ms, .. }: &Counterexample) -> String {
+    let mut world = World::new(setting, &ROWS);
+    world.diary = Some(String::new());
+    for (at_ms, fault) in story {
+        world.wait(at_ms - world.now_ms);
+        world.strike(*fault);
+    }
+    world.wait(end_ms - world.now_ms);
+    if world.ledger.harm.is_none() {
+        world.judge_progress();
+    }
+    format!("{}{:#?}", world.diary.unwrap_or_default(), world.decisions)
+}
+
+fn require_all_laws(setting: Setting, found: &[Counterexample]) {
+    let mut by_harm = BTreeMap::<_, Vec<_>>::new();
+    found.iter().for_each(|one| by_harm.entry(format!("{:?}", one.harm)).or_default().push(one));
+    for examples in by_harm.values_mut() {
+        examples.sort_by_key(|one| {
+            (one.story.len(), format!("{:?}", Vec::from_iter(one.story.iter().map(|(_, fault)| fault))))
+        });
+        println!("{} times in {setting:?}:", examples.len());
+        examples.dedup_by_key(|one| Vec::from_iter(one.story.iter().map(|(_, fault)| *fault)));
+        examples.iter().take(40).for_each(|one| println!("  {one:?}"));
+        println!("{}", explain(setting, examples[0]));
+    }
+    assert!(found.is_empty(), "{setting:?} breaks {:?}", by_harm.keys());
+}
+
+fn is_soak() -> bool {
+    std::env::var_os("BATON_SOAK").is_some()
+}
+
+fn search(setting: Setting) {
+    let search = Search::run(World::new(setting, &ROWS), 2);
+    println!("{setting:?}: {} states", search.recovered.len());
+    require_all_laws(setting, &search.found);
+}
+
+#[test]
+fn a_database_keeps_all_laws() {
+    search(Setting::Database);
+}
+
+#[test]
+fn a_database_with_an_application_beside_it_keeps_all_laws() {
+    search(Setting::WithApplication);
+}
+
+#[test]
+fn a_synchronous_pair_keeps_all_laws() {
+    search(Setting::Synchronous);
+}
+
+#[test]
+fn long_random_stories_keep_all_laws() {
+    let faults = Vec::from_iter(Fault::all());
+    for setting in Setting::ALL {
+        let (start, mut search) = (World::new(setting, &ROWS), Search::default());
+        for seed in 0..if is_soak() { 10_000 } else { 300 } {
+            let (mut world, mut chance) = (start.clone(), fastrand::Rng::with_seed(seed));
+            while world.story.len() < 6 && world.ledger.harm.is_none() {
+                let mut next = world.clone();
+                if next.strike(faults[chance.usize(..faults.len())]) {
+                    world = next;
+                    world.wait(chance.u64(0..[4, 20, 100][seed as usize % 3]) * TICK_MS);
+                }
+            }
+            let end_ms = world.now_ms;
+            world.judge_progress();
+            search.note(&world, end_ms);
+        }
+        require_all_laws(setting, &search.found);
+    }
+}
+
+#[test]
+fn every_row_is_needed() {
+    let is_needed = |row: &Row| {
+        let others = Vec::from_iter(ROWS.into_iter().filter(|other| other.name != row.name)).leak();
+        let mut paused = World::new(Setting::Database, others);
+        paused.strike(Fault::Pause);
+        let mut worlds = Setting::ALL.into_iter().map(|setting| World::new(setting, others)).chain([paused]);
+        let found = worlds.find_map(|world| Search::run(world, 1).found.pop());
+        found.inspect(|example| println!("without `{}`: {example:?}", row.name)).is_some()
+    };
+    let needless = Vec::from_iter(ROWS.iter().filter(|row| !is_needed(row)).map(|row| row.name));
+    assert_eq!(needless, [""; 0]);
+}

@@ -1,0 +1,80 @@
+//! A server with a log of commits, and the verbs that operate it.
+
+use std::collections::BTreeMap;
+
+use baton_engine::managed::Role;
+
+/// One acknowledged write.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Commit {
+    pub(crate) at_ms: u64,
+    pub(crate) side: usize,
+    /// The server took it in a role that Baton has not given it.
+    pub(crate) is_stray: bool,
+}
+
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Server {
+    pub(crate) runs: bool,
+    /// The role in its files.
+    pub(crate) is_primary: bool,
+    /// `None`: its disk is empty.
+    pub(crate) lineage: Option<u64>,
+    pub(crate) log: Vec<Commit>,
+    /// It is set up to connect to the other side.
+    pub(crate) has_source: bool,
+    pub(crate) streams: bool,
+    /// Its commits wait for a copy.
+    pub(crate) waits: bool,
+    pub(crate) hangs: bool,
+    /// It is starting until this time.
+    pub(crate) ready_ms: u64,
+    /// Somebody else has promoted it, or started it without its newest data.
+    pub(crate) is_stray: bool,
+}
+
+impl Server {
+    /// East begins as the primary, and west as its copy.
+    pub(crate) fn first(side: usize) -> Server {
+        Server {
+            runs: true,
+            is_primary: side == 0,
+            has_source: side == 1,
+            lineage: Some(0),
+            ..Server::default()
+        }
+    }
+
+    pub(crate) fn role(&self, now_ms: u64) -> Role {
+        match (self.runs, self.is_primary) {
+            (false, _) => Role::Stopped,
+            _ if now_ms < self.ready_ms => Role::Starting,
+            (_, true) => Role::Primary,
+            (_, false) => Role::Standby,
+        }
+    }
+
+    pub(crate) fn stop(&mut self) {
+        (self.runs, self.streams, self.hangs) = (false, false, false);
+    }
+
+    /// Takes the commits of a primary whose history continues its own.
+    pub(crate) fn receive(&mut self, source: &Server) {
+        let continues = self.log.last().is_none_or(|last| source.log.get(self.log.len() - 1) == Some(last));
+        self.streams = self.has_source && continues;
+        if self.streams {
+            self.log.extend(&source.log[self.log.len()..]);
+            self.lineage = source.lineage;
+        }
+    }
+
+    /// The outputs of `status`. `reads_files`: it has a position while it is stopped.
+    pub(crate) fn status(&self, now_ms: u64, reads_files: bool) -> BTreeMap<String, String> {
+        let role = self.role(now_ms);
+        let mut outputs = vec![("role", role.word().to_owned()), ("follows", self.streams.to_string())];
+        if let Some(lineage) = self.lineage.filter(|_| role != Role::Starting && (self.runs || reads_files)) {
+            outputs.extend([("position", self.log.len().to_string()), ("lineage", lineage.to_string())]);
+        }
+        outputs.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
+    }
+}

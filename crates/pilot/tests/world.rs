@@ -1,0 +1,456 @@
+//! Two hosts and their clients, around the real cores of the engine, the lease and the pilot.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use baton_engine::command::Request;
+use baton_engine::managed::{Health, Order, Role, Status};
+use baton_engine::{Batch, Command, Stamp, State, invariants};
+use baton_lease::Leader;
+use baton_pilot::{Decision, Row};
+use baton_plan::stored::NEWEST;
+
+use crate::agent::Agent;
+use crate::faults::Fault;
+use crate::keeper::KeeperHost;
+use crate::laws::{Harm, Ledger};
+use crate::server::{Commit, Server};
+
+pub(crate) const REGIONS: [&str; 2] = ["east", "west"];
+pub(crate) const TICK_MS: u64 = 500;
+/// Longer than the objective, so that a side can lack more.
+const HISTORY_MS: u64 = 45_000;
+
+/// The services of a world.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Setting {
+    /// `status` reads the position of a stopped server from its files.
+    Database,
+    /// A stopped server has no position, and a service without data runs beside it.
+    WithApplication,
+    Synchronous,
+}
+
+#[derive(Clone)]
+pub(crate) struct Host {
+    pub(crate) is_off: bool,
+    pub(crate) is_cut: bool,
+    pub(crate) server: Server,
+    pub(crate) keeper: KeeperHost,
+    pub(crate) agent: Agent,
+    pub(crate) has_application: bool,
+}
+
+#[derive(Clone)]
+pub(crate) struct World {
+    pub(crate) setting: Setting,
+    rows: &'static [Row],
+    pub(crate) state: State,
+    pub(crate) backup: Option<std::rc::Rc<State>>,
+    pub(crate) leader: Leader,
+    pub(crate) has_quorum: bool,
+    pub(crate) term: u64,
+    pub(crate) term_began_ms: u64,
+    index: u64,
+    pub(crate) now_ms: u64,
+    pub(crate) hosts: [Host; 2],
+    /// The side to which the application's clients are sent.
+    pub(crate) routed: Option<usize>,
+    /// Each with its time.
+    pub(crate) story: Vec<(u64, Fault)>,
+    pub(crate) ledger: Ledger,
+    /// The pilot's last decision about each service.
+    pub(crate) decisions: Vec<Decision>,
+    /// What has happened, if the world explains a counterexample.
+    pub(crate) diary: Option<String>,
+}
+
+impl World {
+    /// A pair that has served for a while, unless these rows cannot get it there.
+    pub(crate) fn new(setting: Setting, rows: &'static [Row]) -> World {
+        let hosts = [0, 1].map(|side| Host {
+            is_off: false,
+            is_cut: false,
+            server: Server::first(side),
+            keeper: KeeperHost::new(REGIONS[side]),
+            agent: Agent::default(),
+            has_application: false,
+        });
+        let mut world = World {
+            setting,
+            rows,
+            state: State::new(NEWEST),
+            backup: None,
+            leader: Leader::new(0),
+            has_quorum: true,
+            term: 0,
+            term_began_ms: 0,
+            index: 0,
+            now_ms: 0,
+            hosts,
+            routed: None,
+            story: Vec::new(),
+            ledger: Ledger::default(),
+            decisions: Vec::new(),
+            diary: None,
+        };
+        world.elect();
+        let verbs = "status: [status], start: [start], stop: [stop], promote: [promote], follow: [follow], prepare: [prepare]";
+        match setting {
+            Setting::Synchronous => world.register(
+                "shop",
+                "with: {port: 7000, synchronous: true}",
+                &format!("{verbs}, synchronize: [synchronize]"),
+            ),
+            _ => world.register("shop", "with: {port: 7000}", verbs),
+        }
+        if setting == Setting::WithApplication {
+            world.register(
+                "app",
+                "beside: shop",
+                "status: [status], start: [start-app], stop: [stop-app], route: [route]",
+            );
+        }
+        world.wait(HISTORY_MS);
+        world.backup = Some(world.state.clone().into());
+        world
+    }
+
+    fn register(&mut self, name: &str, keys: &str, commands: &str) {
+        let sides =
+            "[{region: east, agent: east-1, host: 10.0.0.1}, {region: west, agent: west-1, host: 10.0.0.2}]";
+        let spec = format!("{{sides: {sides}, failover: automatic, {keys}, commands: {{{commands}}}}}");
+        let source =
+            format!("{{apiVersion: baton/v1, kind: Service, metadata: {{name: {name}}}, spec: {spec}}}");
+        let checked = baton_plan::check_automation(&source, baton_plan::builtin());
+        let automation = checked
+            .unwrap_or_else(|problems| panic!("{}", baton_plan::problem::render(&source, name, &problems)));
+        let request = self.request();
+        assert!(self.propose(Command::RegisterAutomation { request, automation: automation.into(), source }));
+    }
+
+    pub(crate) fn request(&self) -> Request {
+        Request::new(&format!("request-{}", self.index), "ana")
+    }
+
+    pub(crate) fn now(&self) -> Stamp {
+        Stamp { time_ms: self.now_ms, wall_ms: 1_700_000_000_000 + self.now_ms.cast_signed() }
+    }
+
+    pub(crate) fn note(&mut self, text: impl FnOnce() -> String) {
+        if let Some(diary) = &mut self.diary {
+            let _ = writeln!(diary, "{:>7} {}", self.now_ms, text());
+        }
+    }
+
+    /// Applies a command. False if it is refused.
+    pub(crate) fn propose(&mut self, command: Command) -> bool {
+        self.index += 1;
+        let is_routine =
+            matches!(command, Command::RecordStatus { .. } | Command::ObserveLease { .. } | Command::Tick);
+        let batch = Batch { stamp: self.now(), term: self.term, commands: vec![command] };
+        let Ok(reply) = catch_unwind(AssertUnwindSafe(|| self.state.apply(self.index, &batch).remove(0)))
+        else {
+            self.ledger.harm = Some(Harm::Invariant("the engine has panicked".into()));
+            return false;
+        };
+        if !is_routine {
+            self.note(|| format!("{:.230} => {reply:?}", format!("{:?}", batch.commands[0])));
+            if let Err(broken) = invariants::check(&self.state) {
+                self.ledger.harm = Some(Harm::Invariant(broken.to_string()));
+            }
+        }
+        reply.is_ok()
+    }
+
+    pub(crate) fn elect(&mut self) {
+        (self.term, self.term_began_ms, self.has_quorum) = (self.term + 1, self.now_ms, true);
+        let lease = self.state.trusted_lease("shop");
+        self.leader = lease.map_or(Leader::new(self.now_ms), |lease| Leader::continuing(lease, self.now_ms));
+        self.propose(Command::BeginTerm { node: 1 });
+    }
+
+    pub(crate) fn reaches_leader(&self, side: usize) -> bool {
+        self.has_quorum && !self.hosts[side].is_off && !self.hosts[side].is_cut
+    }
+
+    pub(crate) fn are_linked(&self) -> bool {
+        self.hosts.iter().all(|host| !host.is_off && !host.is_cut)
+    }
+
+    /// Whether a client that reaches a side finds a primary there.
+    pub(crate) fn accepts(&self, side: usize) -> bool {
+        let Host { server, keeper, .. } = &self.hosts[side];
+        server.role(self.now_ms) == Role::Primary && !server.hangs && keeper.is_open(self.now_ms)
+    }
+
+    pub(crate) fn commits(&self, side: usize) -> bool {
+        self.accepts(side) && (!self.hosts[side].server.waits || self.hosts[1 - side].server.streams)
+    }
+
+    pub(crate) fn wait(&mut self, ms: u64) {
+        (0..ms / TICK_MS).for_each(|_| self.tick());
+    }
+
+    pub(crate) fn tick(&mut self) {
+        self.now_ms += TICK_MS;
+        self.serve_clients();
+        for side in 0..2 {
+            self.renew(side);
+            self.run_agent(side);
+        }
+        if self.has_quorum {
+            self.lead();
+        }
+    }
+
+    fn replicate(&mut self, side: usize) {
+        let is_connected = self.are_linked() && self.accepts(1 - side);
+        let [copy, source] = self.hosts.get_disjoint_mut([side, 1 - side]).expect("two sides");
+        copy.server.streams = false;
+        if is_connected && copy.server.role(self.now_ms) == Role::Standby && !copy.server.hangs {
+            copy.server.receive(&source.server);
+        }
+    }
+
+    /// Clients reach every host. A copy gets a commit one tick later, unless the commit waits for it.
+    fn serve_clients(&mut self) {
+        (0..2).for_each(|side| self.replicate(side));
+        for side in 0..2 {
+            if self.commits(side) {
+                let commit = Commit { at_ms: self.now_ms, side, is_stray: self.hosts[side].server.is_stray };
+                self.judge_commit(commit);
+                self.hosts[side].server.log.push(commit);
+                if self.hosts[side].server.waits {
+                    self.replicate(1 - side);
+                }
+            }
+        }
+    }
+
+    fn renew(&mut self, side: usize) {
+        let (now_ms, Host { keeper, server, .. }) = (self.now_ms, &self.hosts[side]);
+        if !keeper.runs {
+            return;
+        }
+        let (report, timer_ms) = (keeper.request(server.runs, now_ms), keeper.core.timer_ms());
+        let asks_peer = self.are_linked() && self.hosts[1 - side].keeper.runs && keeper.core.peer().is_some();
+        let of_peer =
+            asks_peer.then(|| self.hosts[1 - side].keeper.core.answer(&report.status, now_ms)).flatten();
+        let lease = self.state.trusted_lease("shop").filter(|_| self.reaches_leader(side));
+        let of_leader = lease.and_then(|lease| self.leader.answer(lease, report, now_ms));
+        of_peer
+            .into_iter()
+            .chain(of_leader)
+            .for_each(|permit| self.hosts[side].keeper.obey(permit, timer_ms, now_ms));
+    }
+
+    fn lead(&mut self) {
+        if let Some(lease) = self.state.trusted_lease("shop") {
+            let is_fit = |side: usize| {
+                baton_pilot::can_take_over(&self.state, "shop", REGIONS[side], self.now()) == Some(true)
+            };
+            let (seen, closed_for_ms) = self.leader.observe(lease, is_fit, self.now_ms);
+            if seen != *lease.seen() {
+                self.propose(Command::ObserveLease {
+                    service: "shop".into(),
+                    seen: seen.into(),
+                    closed_for_ms,
+                });
+            }
+        }
+        if self.state.next_deadline_ms().is_some_and(|due_ms| due_ms <= self.now_ms) {
+            self.propose(Command::Tick);
+        }
+        self.decisions.clear();
+        for name in self.services() {
+            let due = baton_pilot::due_sides(&self.state, name, self.now());
+            Vec::from_iter((0..2).filter(|side| due.contains(&REGIONS[*side])))
+                .into_iter()
+                .for_each(|side| self.ask_status(name, side));
+            let decision =
+                baton_pilot::decide_by(self.rows, &self.state, name, self.now()).expect("a service");
+            if !decision.orders.is_empty() {
+                self.judge_orders(name, &decision.orders);
+                let (generation, salt) =
+                    (self.state.service(name).expect("a service").1.generation, self.index.to_string());
+                self.propose(Command::Steer {
+                    service: (*name).into(),
+                    generation,
+                    orders: decision.orders.clone(),
+                    salt,
+                });
+            }
+            self.decisions.push(decision);
+        }
+    }
+
+    pub(crate) fn services(&self) -> &'static [&'static str] {
+        if self.setting == Setting::WithApplication { &["shop", "app"] } else { &["shop"] }
+    }
+
+    fn ask_status(&mut self, name: &str, side: usize) {
+        let Host { server, agent, has_application, .. } = &self.hosts[side];
+        if !self.reaches_leader(side) || agent.is_dead {
+            return;
+        }
+        let mut outputs = server.status(self.now_ms, self.setting != Setting::WithApplication);
+        if self.setting == Setting::Synchronous && server.role(self.now_ms) == Role::Primary {
+            let waiting = if self.hosts[1 - side].server.streams { "synchronous" } else { "blocked" };
+            outputs.insert("commits".into(), if server.waits { waiting } else { "alone" }.into());
+        }
+        let answer = match name {
+            "app" => Status::parse(
+                &BTreeMap::from([(
+                    "role".into(),
+                    if *has_application { "primary" } else { "stopped" }.into(),
+                )]),
+                false,
+            ),
+            _ if server.hangs => Err("it has timed out".into()),
+            _ => Status::parse(&outputs, true),
+        };
+        self.propose(Command::RecordStatus {
+            service: name.into(),
+            region: REGIONS[side].into(),
+            asked: self.now(),
+            answer,
+        });
+    }
+
+    /// Carries out a verb. False if it fails.
+    pub(crate) fn perform(
+        &mut self,
+        side: usize,
+        verb: &str,
+        environment: &BTreeMap<String, String>,
+    ) -> bool {
+        let has = |name: &str, value: &str| environment.get(name).is_some_and(|own| own == value);
+        self.note(|| format!("{verb} acts in {}", REGIONS[side]));
+        self.judge_verb(side, verb);
+        if verb == "stop" {
+            self.replicate(1 - side);
+        }
+        let (now_ms, has_source) = (self.now_ms, self.are_linked() && self.accepts(1 - side));
+        let [host, other] = self.hosts.get_disjoint_mut([side, 1 - side]).expect("two sides");
+        let server = &mut host.server;
+        match verb {
+            "start-app" | "stop-app" => host.has_application = verb == "start-app",
+            "route" => self.routed = Some(side),
+            "stop" => server.stop(),
+            _ if server.hangs => return false,
+            "start" if server.lineage.is_some() => server.runs = true,
+            "prepare" => return server.runs,
+            "synchronize" if server.runs => server.waits = has("BATON_COMMITS", "synchronous"),
+            "promote" if server.role(now_ms) == Role::Standby => {
+                (server.is_primary, server.has_source, server.streams, server.lineage) =
+                    (true, false, false, Some(now_ms));
+            }
+            "follow" if has_source => {
+                let (source, discards_all) = (&other.server, has("BATON_DISCARD", "all"));
+                let is_late = |(index, commit): (usize, &Commit)| {
+                    commit.is_stray && source.log.get(index) != Some(commit)
+                };
+                let has_late_commits = server.log.iter().enumerate().any(is_late);
+                if has_late_commits && !discards_all {
+                    return false;
+                }
+                *server = Server {
+                    runs: true,
+                    has_source: true,
+                    streams: true,
+                    lineage: source.lineage,
+                    log: source.log.clone(),
+                    ..Server::default()
+                };
+                self.judge_discard(side, has_late_commits);
+            }
+            _ => return false,
+        }
+        true
+    }
+
+    /// The side that serves, if everything is as it should be.
+    pub(crate) fn whole(&self) -> Option<usize> {
+        let side = (0..2).find(|side| self.commits(*side))?;
+        let (own, other) = (&self.hosts[side], &self.hosts[1 - side]);
+        let is_idle = |name: &&str| {
+            self.state.managed(name, self.now()).is_some_and(|service| service.record.tasks.is_empty())
+        };
+        let is_whole = other.server.streams
+            && other.keeper.is_open(self.now_ms)
+            && own.server.waits == (self.setting == Setting::Synchronous)
+            && (self.setting != Setting::WithApplication
+                || own.has_application && !other.has_application && self.routed == Some(side))
+            && self.services().iter().all(is_idle)
+            && self
+                .decisions
+                .iter()
+                .all(|decision| decision.health == Health::Serving || self.is_flapping(decision));
+        is_whole.then_some(side)
+    }
+
+    /// Whether its only problem is the page after three moves.
+    fn is_flapping(&self, decision: &Decision) -> bool {
+        self.story.len() >= 3
+            && decision.problems.iter().all(|problem| problem.next.starts_with("baton run list"))
+    }
+
+    /// All that decides what happens next, apart from times and positions.
+    pub(crate) fn fingerprint(&self) -> u64 {
+        let hasher = &mut DefaultHasher::new();
+        (self.has_quorum, self.routed, self.state.reconciliation.epoch).hash(hasher);
+        for Host { is_off, is_cut, server, keeper, agent, has_application } in &self.hosts {
+            (
+                is_off,
+                is_cut,
+                has_application,
+                keeper.runs,
+                keeper.is_open(self.now_ms),
+                agent.is_dead,
+                agent.is_stalled,
+            )
+                .hash(hasher);
+            (
+                server.role(self.now_ms),
+                server.is_primary,
+                server.streams,
+                server.waits,
+                server.hangs,
+                server.is_stray,
+            )
+                .hash(hasher);
+            (server.lineage.is_some(), self.ledger.is_beyond_objective(&server.log, self.rpo_ms()))
+                .hash(hasher);
+            agent.attempts.iter().for_each(|attempt| (&attempt.verb, attempt.phase).hash(hasher));
+        }
+        for service in self.services().iter().filter_map(|name| self.state.managed(name, self.now())) {
+            let (record, permit) = (service.record, service.lease.and_then(|lease| lease.permit()));
+            (&record.writer, record.is_promoting(), record.pause.is_some(), record.is_asking).hash(hasher);
+            (
+                permit.map(|permit| (permit.holder, permit.grant, permit.is_followed)),
+                service.lease.map(|lease| lease.seen().promises),
+            )
+                .hash(hasher);
+            record.sides.iter().for_each(|(region, side)| {
+                (side.standing, side.may_discard, service.has_agent(region)).hash(hasher)
+            });
+            for (run, task) in &record.tasks {
+                (task.job, &task.side, task.is_automatic).hash(hasher);
+                self.state.runs[run].steps.iter().for_each(|step| step.status.hash(hasher));
+            }
+        }
+        hasher.finish()
+    }
+
+    pub(crate) fn rpo_ms(&self) -> u64 {
+        if self.setting == Setting::Synchronous { 0 } else { 30_000 }
+    }
+
+    /// Whether the pilot's orders start a run.
+    pub(crate) fn starts_run(orders: &[Order]) -> bool {
+        orders.iter().any(|order| matches!(order, Order::Run(..)))
+    }
+}
