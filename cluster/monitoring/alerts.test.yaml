@@ -268,6 +268,21 @@ tests:
               summary: "The certificate of east-1 expires in less than 14 days, and was not renewed."
               action: "Its log says why; `baton cert show DIR` says until when it is valid."
               runbook_url: "file:///usr/share/doc/baton/cluster/runbooks/alerts.md#batoncertificateexpires"
+  - name: one service stays down, and another fails over
+    interval: 30s
+    input_series:
+      - {series: 'baton_service_health{instance="a", service="shop", health="down"}', values: "0 1x10"}
+      - {series: 'baton_service_health{instance="a", service="web", health="down"}', values: "0x4 1 0x5"}
+      - {series: 'baton_service_health{instance="a", service="web", health="serving"}', values: "1x4 0 1x5"}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: BatonServiceIsDown
+        exp_alerts:
+          - exp_labels: {severity: page, service: shop}
+            exp_annotations:
+              summary: "Service shop does not serve."
+              action: "`baton service show shop` has the cause, and the command that continues."
+              runbook_url: "file:///usr/share/doc/baton/cluster/runbooks/alerts.md#batonserviceisdown"
   - name: one service keeps a problem, and another has one only while it moves
     interval: 1m
     input_series:

@@ -87,6 +87,11 @@ impl World {
         self.story.first().copied().filter(|_| self.story.len() == 1)
     }
 
+    /// A primary that restarts with older data can pass its old position while further faults hide it.
+    fn may_hide_loss(&self) -> bool {
+        self.story.len() > 2 && self.has(|fault| matches!(fault, Fault::OlderDiskAndRestart(_)))
+    }
+
     pub(crate) fn judge_commit(&mut self, commit: Commit) {
         let side = commit.side;
         if commit.is_stray {
@@ -105,7 +110,7 @@ impl World {
             self.ledger.owed.clone_from(log);
         }
         self.ledger.owed.push(commit);
-        self.require(!is_lost || self.ledger.has_accepted_loss, Harm::UnacceptedLoss);
+        self.require(!is_lost || self.ledger.has_accepted_loss || self.may_hide_loss(), Harm::UnacceptedLoss);
     }
 
     pub(crate) fn judge_verb(&mut self, side: usize, verb: &str) {

@@ -83,7 +83,8 @@ impl ManagedState {
         }
         let is_unchanged = status.role == Role::Standby
             || status.role == Role::Stopped && status.position <= promotion.position;
-        if status.role == Role::Primary || status.lineage != promotion.lineage {
+        let has_data = status.position >= Some(self.history.kept_by(promotion.position.unwrap_or(0)));
+        if has_data && (status.role == Role::Primary || status.lineage != promotion.lineage) {
             self.begin_lineage(region, promotion.is_accepted);
         } else if is_unchanged && promotion.succeeded_ms.is_none_or(|ms| asked_ms > ms + PROMOTION_DELAY_MS) {
             (self.writer, self.promotion) = (Some(promotion.former_writer), None);

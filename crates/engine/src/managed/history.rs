@@ -81,6 +81,16 @@ impl History {
         self.marks.last().map(|mark| mark.last)
     }
 
+    /// A position that a copy at this one keeps through its promotion, which may drop an incomplete write.
+    pub(super) fn kept_by(&self, position: u64) -> u64 {
+        self.marks
+            .iter()
+            .rev()
+            .filter(|mark| mark.position <= position)
+            .nth(1)
+            .map_or(0, |mark| mark.position)
+    }
+
     /// Whether a copy at this position has every commit that was confirmed.
     pub(super) fn has_all_commits(&self, position: u64) -> bool {
         self.synchronous_from.is_some_and(|from| position >= from.max(self.copied.0))

@@ -16,12 +16,14 @@ use baton_engine::data::{Comparison, CopyState, Measurement, Reading};
 use baton_engine::event::{Event, TimelineEntry as Line};
 use baton_engine::forecast::{DurationRange, Forecast};
 use baton_engine::log::footprint::Footprint;
+use baton_engine::managed::{self, Health, Order, Question, Wish};
 use baton_engine::plans::document::{ChangeSet, Document};
 use baton_engine::readiness::{CheckResult, ChildWithData, Problem};
 use baton_engine::run::Status;
 use baton_engine::step::{Direction, Outcome, ProbeAnswer};
 use baton_engine::{Command, Reply, Stamp, scope};
 use baton_plan::automation::{Kind, Shuffle};
+use baton_plan::managed::Job;
 use baton_plan::since::Rules;
 use baton_plan::stored::NEWEST;
 use baton_plan::{CheckedDocument, builtin, check_automation, check_document};
@@ -45,6 +47,16 @@ apiVersion: baton/v1
 kind: Service
 metadata: {name: cache}
 spec: {regions: [east, west], active: [east], limits: {atMost: 1}, lease: {lasts: 6s}}
+";
+
+const MANAGED: &str = "
+apiVersion: baton/v1
+kind: Service
+metadata: {name: notes}
+spec:
+  sides: [{region: east, agent: e1, host: a}, {region: west, agent: w1, host: b}]
+  with: {port: 7000}
+  commands: {status: [status], start: [start], stop: [stop], promote: [promote], follow: [follow]}
 ";
 
 const RETURNED: &str = "
@@ -525,6 +537,32 @@ fn write_log(version: u32) -> Writer {
             writer
                 .apply(Command::PassGate { run: "site-1".into(), step: "lag".into() })
                 .expect("it is ignored");
+            writer.register_automation(MANAGED);
+            let outputs = [("role", "primary"), ("position", "7"), ("lineage", "1/2"), ("commits", "alone")];
+            let outputs =
+                outputs.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+            for (region, answer) in
+                [("east", managed::Status::parse(&outputs, true)), ("west", Err("it hangs".into()))]
+            {
+                let asked = Stamp { time_ms: writer.state.stamp.time_ms + 1, ..writer.state.stamp };
+                let record =
+                    Command::RecordStatus { service: "notes".into(), region: region.into(), asked, answer };
+                writer.apply(record).expect("the answer is kept");
+            }
+            let page = Some(Question { text: "it is down".into(), next: "baton service show notes".into() });
+            let orders = vec![
+                Order::Adopt("east".into()),
+                Order::Run(Job::Start, "west".into()),
+                Order::Report(managed::Report { health: Health::Down, is_asking: true, page }),
+            ];
+            let generation = writer.state.service("notes").expect("a service").1.generation;
+            let steer = Command::Steer { service: "notes".into(), generation, orders, salt: "salt".into() };
+            writer.apply(steer).expect("the pilot is obeyed");
+            for wish in [Wish::Discard("west".into()), Wish::Resume, Wish::Pause] {
+                let (request, service, reason, salt) =
+                    (writer.request(), "notes".into(), "why".into(), "salt".into());
+                writer.apply(Command::Wish { request, service, wish, reason, salt }).expect("it is granted");
+            }
         }
         for name in ["old", "drilled"] {
             writer.register(&format!("\nkind: Plan\nmetadata: {{name: {name}}}\n{WAITING}"));

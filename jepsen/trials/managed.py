@@ -1,0 +1,226 @@
+"""Managed services with real servers. In the end each pair is whole again, and its client misses no row."""
+
+import os
+import re
+import shutil
+import subprocess
+import time
+from pathlib import Path
+
+from lab.client import TABLE, Client, any_of
+from lab.cluster import Cluster, find_processes
+from lab.postgres import NEEDS, Postgres, kit_values, make_folder, managed_spec
+from lab.system import Json, run, wait_for
+from lab.world import ROOT, World, inside
+from trials.trial import Group, Suite
+
+PROJECT = Path(__file__).parents[2]
+REWINDS = "wal_log_hints=on\nwal_keep_size=128MB\n"
+ARCHIVE = ROOT / "archive"
+PAGES = ROOT / "pages"
+
+
+class Shop:
+    """A primary in east, and keepers for both sides."""
+
+    def __init__(self, world: World, settings: str = "") -> None:
+        self.world, self.cluster = world, Cluster(world, "regional")
+        make_folder(ARCHIVE)
+        self.east = self.primary = Postgres("east").create("unix_socket_directories='@postgres'\n" + settings)
+        self.west = self.standby = Postgres("west")
+        self.east.sql(TABLE)
+        for side in ("east", "west"):
+            self.cluster.start_keeper(side, "--protect shop=5432")
+        self.cluster.apply("Notification", "oncall", on=["needs_person"], command=f'echo "$BATON_PARAM_REASON" >> {PAGES}')
+        self.client = Client(world, any_of(self.east, self.west))
+
+    def manage(self, **values: object) -> None:
+        self.cluster.apply("Service", "shop", **managed_spec(self.east, self.west, **values))
+        self.await_whole()
+
+    def show(self) -> Json:
+        return dict(self.cluster.json("service", "show", "shop"))
+
+    def await_whole(self) -> None:
+        self.client.await_writes()
+        self.client.await_rows(self.standby)
+        wait_for("a service that could fail over", lambda: self.show()["health"] == "serving")
+        assert [side["region"] for side in self.show()["sides"] if side["primary"]] == [self.primary.region]
+        assert not self.client.lost(self.primary), self.client.lost(self.primary)
+
+    def swap(self) -> None:
+        self.primary, self.standby = self.standby, self.primary
+
+    def move(self, *words: str) -> None:
+        self.cluster.baton("service", "move", "shop", "--to", self.standby.region, "--wait", *words)
+        self.swap()
+        self.await_whole()
+
+    def await_page(self, text: str) -> None:
+        wait_for(f"a page about {text}", lambda: PAGES.exists() and text in PAGES.read_text())
+
+    def lose_primary(self) -> None:
+        """Its host loses power, and boots after the failover. Only Baton starts its server."""
+        region = self.primary.region
+        self.world.power_off(region)
+        self.swap()
+        wait_for("the failover", lambda: self.client.side() == self.primary.region)
+        self.world.power_on(region)
+        for role in ("coordinator", "keeper", "agent"):
+            self.world.spawn(role, region)
+
+
+group = Group("managed", NEEDS, Shop, Shop.await_whole)
+
+
+@group.trial(suite=Suite.TEST)
+def from_an_empty_disk(shop: Shop) -> None:
+    shop.manage()
+    shop.cluster.await_ready("shop-move")
+    shop.east.kill()
+    shop.await_whole()
+    shop.move()
+    assert not PAGES.exists(), PAGES.read_text()
+
+
+@group.trial(REWINDS)
+def synchronous(shop: Shop) -> None:
+    """The client writes through the loss of the standby, of the primary's host, and through a move."""
+    shop.manage(synchronous=True)
+    shop.world.cut("west")
+    wait_for("commits without the standby", lambda: shop.east.sql("SHOW synchronous_standby_names") == "")
+    shop.client.await_writes()
+    shop.world.heal("west")
+    for change in (shop.lose_primary, shop.move):
+        shop.await_whole()
+        assert shop.primary.sql("SELECT sync_state FROM pg_stat_replication") == "sync"
+        change()
+    assert not PAGES.exists(), PAGES.read_text()
+
+
+@group.trial(REWINDS)
+def leader_killed_between_verbs(shop: Shop) -> None:
+    """The timeline counts the promotions."""
+    shop.manage()
+    for timeline, step in enumerate(("check", "prepare", "stop", "promote"), 2):
+        log = ROOT / f"agent-{(shop.primary if step in ('prepare', 'stop') else shop.standby).region}.log"
+        leader, known = shop.cluster.members[shop.cluster.leader()], log.stat().st_size
+        name = shop.cluster.json("service", "move", "shop", "--to", shop.standby.region)["moves"][0]["run"]
+        wait_for(step, lambda: re.search(rf"starts.*{name}\W{step}\b", log.read_text()[known:]), interval_s=0.01)
+        shop.world.kill(*leader)
+        shop.cluster.finish(name)
+        shop.world.spawn(*leader)
+        shop.swap()
+        shop.await_whole()
+        assert int(shop.primary.sql("SELECT pg_walfile_name(pg_current_wal_lsn())")[:8], 16) == timeline
+
+
+@group.trial(REWINDS)
+def promoted_by_hand(shop: Shop) -> None:
+    shop.manage()
+    with shop.client.turn:
+        shop.west.control("promote")
+        shop.await_page("without the lease")
+    assert shop.show()["needs_person"]
+    shop.cluster.baton("service", "discard", "shop", "west", "--reason", "a mistake")
+    shop.await_whole()
+    assert len(PAGES.read_text().splitlines()) == 1, PAGES.read_text()
+    assert "a mistake" in shop.cluster.baton("audit", "list")
+
+
+@group.trial(REWINDS)
+def converted(shop: Shop) -> None:
+    shop.west.copy(shop.east.login())
+    shop.cluster.register_kit("postgres", kit_values(shop.east, shop.west) | {"automatic": "true"}, without="drill")
+    shop.cluster.await_ready("shop-move")
+    shop.cluster.finish(shop.cluster.start("shop-move", "--mode", "graceful"))
+    shop.swap()
+    shop.cluster.await_ready("shop-move")
+    shop.client.await_writes()
+    errors = len(shop.client.errors)
+    shop.manage()
+    assert len(shop.client.errors) == errors, shop.client.errors
+    shop.move()
+
+
+@group.trial(f"{REWINDS}archive_mode=on\narchive_command='cp %p {ARCHIVE}/%f'")
+def point_in_time(shop: Shop) -> None:
+    """Follows `cluster/runbooks/point-in-time.md`."""
+    shop.manage()
+    backup = Postgres("north").copy(shop.east.login())
+    backup.control("stop")
+    shop.east.sql("CREATE TABLE orders AS SELECT 'precious' AS item")
+    with shop.client.turn:
+        moment = shop.east.sql("SELECT now()")
+        last = shop.east.sql("DROP TABLE orders; SELECT pg_walfile_name(pg_switch_wal())")
+        wait_for("the bad write on the copy", lambda: not shop.west.sql("SELECT to_regclass('orders')") and (ARCHIVE / last).exists())
+        shop.cluster.baton("service", "pause", "shop", "--reason", "restoring the orders")
+        shop.west.control("stop")
+        shutil.rmtree(shop.west.data)
+        run("cp", "-a", backup.data, shop.west.data)
+        settings = f"restore_command = 'cp {ARCHIVE}/%f %p'\nrecovery_target_time = '{moment}'\nrecovery_target_action = 'pause'\n"
+        (shop.west.data / "postgresql.auto.conf").write_text(settings)
+        shop.west.start()
+        wait_for("the end of the replay", lambda: shop.west.sql("SELECT pg_is_wal_replay_paused()") == "t")
+        shop.cluster.baton("service", "move", "shop", "--to", "west", "--accept-loss", "--wait")
+        shop.cluster.baton("service", "resume", "shop")
+    shop.swap()
+    shop.await_whole()
+    assert shop.east.sql("TABLE orders") == "precious"
+    shop.move()
+
+
+@group.trial(REWINDS + "wal_level=logical")
+def slots(shop: Shop) -> None:
+    """A further standby follows each primary, and a logical slot holds up a planned move."""
+    north = Postgres("north").copy(shop.east.login("north"), "", "-C", "-S", "north")
+    shop.west.copy(shop.east.login("west"), "", "-C", "-S", "west")
+    shop.east.sql("SELECT pg_create_logical_replication_slot('feed', 'test_decoding')")
+    standbys = f"{north.host}:{north.port}"
+    shop.manage(standbys=standbys)
+    shop.cluster.baton("service", "move", "shop", "--to", "west", "--wait", check=False)
+    assert "the logical slots feed" in str(shop.cluster.show("shop-move-1"))
+    shop.manage(standbys=standbys, **{"lose-slots": True})
+    for _ in range(2):
+        shop.move()
+        shop.client.await_rows(north)
+        assert "north" in shop.primary.sql("SELECT application_name FROM pg_stat_replication")
+
+
+@group.trial()
+def idle_cost(shop: Shop) -> None:
+    """Prints the processor time of a host's agent and keeper with their children, and of the server's."""
+
+    def seconds(pid: int) -> float:
+        return sum(map(int, Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()[11:15])) / os.sysconf("SC_CLK_TCK")
+
+    def used(server: Postgres) -> float:
+        return sum(map(seconds, [*(shop.world.processes[role, server.region].pid for role in ("agent", "keeper")), server.pids()[0]]))
+
+    shop.manage()
+    with shop.client.turn:
+        time.sleep(12)
+        before = [used(shop.east), used(shop.west)]
+        time.sleep(30)
+        for server, earlier in zip((shop.east, shop.west), before):
+            print(f"{server.region} uses {(used(server) - earlier) / 0.3:.1f} % of a core")
+
+
+tutorials = Group("tutorial", ["curl"], lambda world: world)
+
+
+@tutorials.trial(suite=Suite.TEST)
+def own_service(world: World) -> None:
+    blocks = re.findall(r"(?ms)^```sh\n(.*?)^```", (PROJECT / "cluster/own-service.md").read_text())
+    script = "".join(blocks).replace("/tmp/notes", f"{ROOT}/notes")
+    assert len(blocks[1].split("END")[1].strip("'\n").splitlines()) <= 15
+    environment = os.environ | {"HOME": str(ROOT), "XDG_CONFIG_HOME": str(ROOT / "config")}
+    with open(ROOT / "terminal.log", "w") as terminal:
+        subprocess.run([*inside("east"), "bash", "-exc", script], cwd=PROJECT, env=environment, stdout=terminal, stderr=terminal, timeout=300, check=True)
+    printed = (ROOT / "terminal.log").read_text()
+    assert all(text in printed for text in ("notes-start-1", "\neast is closed\n", "\nfirst\nsecond\nthird\n")), printed
+    assert "baton-lease" not in run(*inside("east"), "nft", "list", "tables")
+    assert not find_processes("keeper")
+
+
+group.trials |= tutorials.trials
