@@ -27,10 +27,11 @@ class Shop:
         self.world, self.cluster = world, Cluster(world, "regional")
         make_folder(ARCHIVE)
         self.east = self.primary = Postgres("east").create("unix_socket_directories='@postgres'\n" + settings)
-        self.west = self.standby = Postgres("west")
+        # An empty side must not keep the primary's port.
+        self.west = self.standby = Postgres("west", 5433)
         self.east.sql(TABLE)
-        for side in ("east", "west"):
-            self.cluster.start_keeper(side, "--protect shop=5432")
+        for server in (self.east, self.west):
+            self.cluster.start_keeper(server.region, f"--protect shop={server.port}")
         self.cluster.apply("Notification", "oncall", on=["needs_person"], command=f'echo "$BATON_PARAM_REASON" >> {PAGES}')
         self.client = Client(world, any_of(self.east, self.west))
 
@@ -129,6 +130,43 @@ def promoted_by_hand(shop: Shop) -> None:
 
 
 @group.trial(REWINDS)
+def mistyped(shop: Shop) -> None:
+    """A wrong directory of the primary moves nothing."""
+    shop.manage()
+    spec = managed_spec(shop.east, shop.west)
+    spec["sides"][0]["with"]["data"] += "-typo"
+    shop.cluster.apply("Service", "shop", **spec)
+    shop.await_page("correct the value data")
+    assert "shop-move" not in shop.cluster.baton("run", "list")
+    shop.manage()
+
+
+@group.trial(REWINDS)
+def replaced_and_pruned(shop: Shop) -> None:
+    """North replaces the copy, and takes over. At last the service leaves its set, and the keepers open their ports."""
+    shop.manage()
+    shop.cluster.baton("service", "pause", "shop")
+    shop.west.control("stop")
+    shop.west = shop.standby = Postgres("north")
+    shop.cluster.start_keeper("north", "--protect shop=5432")
+    shop.cluster.apply("Service", "shop", **managed_spec(shop.east, shop.west))
+    shop.cluster.baton("service", "resume", "shop")
+    shop.client = Client(shop.world, any_of(shop.east, shop.west))
+    shop.await_whole()
+    shop.move()
+    shop.move()
+    folder = make_folder(ROOT / "files")
+    (folder / "shop.yaml").write_text(shop.show()["source"])
+    (folder / "other.yaml").write_text("{apiVersion: baton/v1, kind: Plan, metadata: {name: other}, spec: {steps: [{name: a, wait: 1s}]}}")
+    shop.cluster.baton("apply", "--set", "all", "--adopt", folder)
+    (folder / "shop.yaml").unlink()
+    shop.cluster.baton("apply", "--set", "all", "--prune", folder)
+    wait_for("the deletion", lambda: shop.cluster.baton("plan", "list", "-o", "name") == "other")
+    assert "baton-lease" not in run(*inside("east"), "nft", "list", "tables")
+    shop.manage()
+
+
+@group.trial(REWINDS)
 def converted(shop: Shop) -> None:
     shop.west.copy(shop.east.login())
     shop.cluster.register_kit("postgres", kit_values(shop.east, shop.west) | {"automatic": "true"}, without="drill")
@@ -147,7 +185,7 @@ def converted(shop: Shop) -> None:
 def point_in_time(shop: Shop) -> None:
     """Follows `cluster/runbooks/point-in-time.md`."""
     shop.manage()
-    backup = Postgres("north").copy(shop.east.login())
+    backup = Postgres("north", shop.west.port).copy(shop.east.login())
     backup.control("stop")
     shop.east.sql("CREATE TABLE orders AS SELECT 'precious' AS item")
     with shop.client.turn:

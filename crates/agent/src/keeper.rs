@@ -164,15 +164,14 @@ pub fn remove_rules(service: &str, region: &str) -> std::io::Result<()> {
 async fn hand_over(shared: &Shared) {
     let protected = BTreeSet::from_iter(shared.sides().values().flat_map(Side::protected).copied());
     let unserved = find_unserved(protected).await.unwrap_or_default();
-    let (began, mut has_waited) = (Instant::now(), false);
+    let began = Instant::now();
     shared.news.notify_one();
     while began.elapsed() < HANDOVER_TIMEOUT
         && shared.sides().values().any(|side| side.awaits_successor(&unserved))
     {
-        has_waited = true;
         sleep(MIN_RENEW_INTERVAL).await;
     }
-    if has_waited {
+    if shared.sides().values().any(Side::is_revoked) {
         sleep(CONFIRMATION_TIMEOUT).await;
     }
 }

@@ -117,7 +117,11 @@ impl Leader {
         // Keepers need a moment to find a new leader.
         let is_new = now_ms < self.began_ms + HEARD_TIMEOUT_MS;
         let keepers = [0, 1].map(|side| {
-            let status = self.heard(side, now_ms).map(|(_, report)| &report.status);
+            // The sides of a managed service can change during a term.
+            let status = self
+                .heard(side, now_ms)
+                .map(|(_, report)| &report.status)
+                .filter(|status| status.keeper.region == lease.regions()[side]);
             let inherited = if is_new { known.keepers[side].as_ref() } else { None };
             status.or(inherited).cloned()
         });

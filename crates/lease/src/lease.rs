@@ -325,6 +325,8 @@ impl Lease {
     pub fn enroll(&mut self, holder: Side, now_ms: u64) {
         let [Some(first), Some(second)] = &self.seen.keepers else { return };
         let is_new = self.newest_permit().is_none_or(|permit| permit.grant == Grant::Released);
+        let is_new =
+            is_new && [first, second].map(|status| &status.keeper.region).into_iter().eq(&self.regions);
         // With a wrong port, the keeper would report a healthy server as down.
         if is_new && self.lasts_ms.is_some() && [first, second][holder].is_listening {
             let keepers = [first.keeper.clone(), second.keeper.clone()];

@@ -89,6 +89,12 @@ impl<'a> Facts<'a> {
         match (self.ports(self.writer), self.service.role(self.writer)) {
             (Ports::Closed | Ports::Following | Ports::RunOut | Ports::Down, _) => Some(false),
             (_, Some(Role::Stopped | Role::Standby | Role::Starting)) => Some(false),
+            // Its promotion may have succeeded after its agent fell silent.
+            (Ports::Serving, _)
+                if self.service.record.is_promoting() && !self.service.has_agent(self.writer) =>
+            {
+                None
+            }
             _ if self.service.record.is_promoting() => Some(false),
             (Ports::Serving, _) | (Ports::Unwatched, Some(Role::Primary)) => Some(true),
             _ => None,

@@ -51,6 +51,12 @@ pub(crate) fn find(facts: &Facts<'_>) -> Vec<Finding> {
             format!("baton service resume {name}"),
         ));
         all.extend(facts.others().filter_map(|region| own_commits(facts, region)));
+        if facts.commits() == Some(Commits::Blocked) {
+            let text = format!(
+                "the commits of {name} wait for a copy that is gone, and the pause keeps Baton from ending that"
+            );
+            all.insert(0, finding(true, text, format!("baton service resume {name}")));
+        }
         return all;
     } else if facts.state.reconciliation.unconfirmed.is_some() {
         let text = format!(
@@ -84,7 +90,13 @@ fn describe(facts: &Facts<'_>, region: &str) -> String {
     let (service, side) = (&facts.service, facts.side(region));
     match service.role(region) {
         _ if !service.has_agent(region) => service.describe(region, Obstacle::NoAgent),
-        _ if side.is_changing() => service.describe(region, Obstacle::Busy),
+        _ if side.is_changing() => {
+            let run = service.record.tasks.iter().find(|(_, task)| task.side == region);
+            run.map_or_else(
+                || service.describe(region, Obstacle::Busy),
+                |(run, _)| format!("{run} has not ended in {region}"),
+            )
+        }
         Some(role) if side.failure.is_none() => format!("{region} is {}", role.word()),
         None if let (Some(last), None) = (&side.status, &side.failure) => {
             format!("{region} was {}", last.role.word())
@@ -98,7 +110,7 @@ fn no_writer(facts: &Facts<'_>) -> Finding {
     let sides = Vec::from_iter(facts.regions().map(|region| describe(facts, region))).join(", and ");
     let text = format!("Baton cannot tell which side of {name} has the data that counts: {sides}");
     let likely = facts.regions().find(|region| facts.holds_permit(region)).unwrap_or("REGION");
-    let next = if facts.has_data() {
+    let next = if facts.has_data() && facts.outage_ms() >= RETURN_MS {
         format!("baton service set {name} {likely} active --reason \"…\"")
     } else {
         show(facts)
@@ -159,6 +171,15 @@ fn outage(facts: &Facts<'_>) -> Option<Finding> {
             is_late,
             format!("{text}. Automation is off"),
             "baton automation on --reason \"…\"",
+        ));
+    }
+    if facts.ports(writer) == Ports::Serving && !service.has_agent(writer) {
+        return Some(finding(is_late, text, service.remedy(writer, Obstacle::NoAgent)));
+    } else if service.record.is_promoting() && facts.answers(writer) && facts.outage_ms() < MAX_SILENCE_MS {
+        return Some(finding(
+            false,
+            format!("{text}. `status` has not shown the result of its promotion"),
+            show(facts),
         ));
     }
     let (more, next, is_proposal) = match (facts.successor(), facts.others().next()) {
@@ -266,8 +287,10 @@ fn failing_verb(facts: &Facts<'_>, region: &str) -> Option<Finding> {
         .filter(|job| is_unfinished(job))
         .find_map(|job| Some((*job, last_failure(facts, *job, region)?)))?;
     let needs_person = keeps_failing(facts, job, region);
+    let may_have_commits = side.standing == Standing::Former
+        || side.standing == Standing::Stale && !service.record.has_lineage(region);
     Some(match job {
-        Job::Follow if !side.may_discard => finding(
+        Job::Follow if may_have_commits && !side.may_discard => finding(
             needs_person,
             format!("{why}. If it refuses to discard commits, only a person can allow that"),
             discard(facts, region),

@@ -212,6 +212,7 @@ fn commit_together(facts: &Facts<'_>) -> Orders {
     let service = &facts.service;
     let is_current = |region: &str| {
         service.follows(region)
+            && facts.side(region).asked_ms > facts.side(facts.writer).changed_ms
             && service.loss_ms(region).is_some_and(|ms| ms <= 2 * service.file.interval_ms)
     };
     let is_needed =
@@ -240,7 +241,11 @@ fn start_copy(facts: &Facts<'_>, region: &str) -> Orders {
     let is_broken = side.position().is_none()
         || facts.has_just_failed(Job::Start, region)
         || facts.streak(Job::Start, region).len() >= 3;
-    if !facts.is(region, Role::Stopped) || !was_copy || is_broken && facts.is_sound() {
+    if !facts.is(region, Role::Stopped)
+        || !was_copy
+        || facts.service.record.is_promoting()
+        || is_broken && facts.is_sound()
+    {
         return None;
     }
     // A start closes the copy with a new permit. Waiting could not end that one, if its holder is gone and never confirms it.

@@ -31,7 +31,7 @@ pub fn due_sides<'a>(state: &'a State, name: &str, now: Stamp) -> Vec<&'a str> {
             true => side.answered_ms + QUICK_INTERVAL_MS,
             false => (side.asked_ms + service.file.interval_ms).max(side.answered_ms + QUICK_INTERVAL_MS),
         };
-        facts.now_ms >= due_ms && !side.is_changing() && service.agent(region).is_some_and(|agent| agent.live)
+        facts.now_ms >= due_ms && !side.is_hidden() && service.agent(region).is_some_and(|agent| agent.live)
     };
     facts.regions().filter(is_due).collect()
 }

@@ -25,6 +25,8 @@ pub(crate) enum Fault {
     Crash(usize),
     /// The server crashes, its unit starts it, and it recovers for a long time.
     CrashAndRecover(usize),
+    /// The same, and it stays so until the repair.
+    CrashAndStick(usize),
     /// Its unit starts a server that has all of its data.
     Supervisor(usize),
     Hang(usize),
@@ -59,6 +61,7 @@ impl Fault {
             Cut,
             Crash,
             CrashAndRecover,
+            CrashAndStick,
             Supervisor,
             Hang,
             EmptyDisk,
@@ -103,6 +106,7 @@ impl World {
             CrashAndRecover(side) if self.hosts[side].server.runs => {
                 self.hosts[side].server.ready_ms = now_ms + RECOVERY_MS
             }
+            CrashAndStick(side) if self.story.is_empty() => self.hosts[side].server.ready_ms = u64::MAX,
             Supervisor(side)
                 if !self.hosts[side].is_off && !self.hosts[side].server.runs && !self.has_lost_data() =>
             {
@@ -221,6 +225,9 @@ impl World {
         let host = &mut self.hosts[side];
         if !host.keeper.runs {
             host.keeper.start(self.now_ms, host.is_off);
+        }
+        if host.server.ready_ms == u64::MAX {
+            host.server.ready_ms = 0;
         }
         host.agent.boots += u64::from(host.is_off);
         host.agent.is_joined &= !host.agent.is_dead;

@@ -51,6 +51,8 @@ save_log() {
     name=$(basename "$file" .ready)
     [ ! -f "$data/pg_wal/$name" ] || save_file unarchived "$name"
   done
+  # A copy that has never started has no writes of its own.
+  ! grep -qs '^BACKUP METHOD: streamed' "$data/backup_label" || return 0
   [ -n "$first" ] || log_files | while read -r start name; do [ $((start + segment)) -le "$fork" ] || save_file discarded "$name"; done
 }
 
@@ -150,6 +152,8 @@ copy() {
 # A later attempt continues an interrupted swap.
 swap() {
   if [ -d "$2/baton.new" ]; then
+    # Copies that never start would otherwise fill the disk.
+    as rm -rf "$2"/baton.old.*
     old_content "$2" "$3" -exec mv -t "$(as mktemp -d "$2/baton.old.XXXXXX")" {} +
     as mv -T "$2/baton.new" "$2/baton.next"
   fi
@@ -199,6 +203,7 @@ set_own() {
 
 configure() {
   as rm -f "$data/baton.stopped-by"
+  own_setting port >/dev/null || fail "the settings of $data cannot be read; correct them"
   # These can only have come with the primary's settings, or from this server's time as one.
   ! grep -q '^baton.synchronous_standby_names' "$data/postgresql.auto.conf" ||
     as sed -i --follow-symlinks '/^synchronous_standby_names/d; s/^baton\.\(synchronous_standby_names\)/\1/' "$data/postgresql.auto.conf"
@@ -206,6 +211,8 @@ configure() {
     echo "no primary_conninfo of the two servers works here, so this one replicates as $user"
     login=$primary${PGPASSWORD:+$(conninfo_pair password "$PGPASSWORD")}
   }
+  # A copy onto an empty disk has the primary's settings.
+  [ -z "${BATON_SERVICE-}" ] || [ "$(own_setting port)" = "$BATON_PORT" ] || set_own port "$BATON_PORT"
   name=$(choose_name)
   set_own primary_conninfo "$login$(conninfo_pair application_name "$name")"
   server_limits "$primary" | while read -r limit value; do

@@ -26,6 +26,12 @@ end_of_log() {
   done
 }
 
+# With a wrong `data`, a server that runs would count as stopped.
+require_silent_port() {
+  "$bin/pg_isready" -q -t 1 -h "$host" -p "$port" -U "$user" || [ $? = 1 ] || return 0
+  refuse "a server answers at $host:$port, but none runs in $data; correct the value data"
+}
+
 report_from_files() {
   system=$(control 'Database system identifier' 2>/dev/null)
   position=$([ -z "$system" ] || end_of_log)
@@ -37,13 +43,14 @@ report_from_files() {
 [ -r "$data" ] || [ ! -e "$data" ] || refuse "the user $(id -un) cannot read $data; run the agent as root or as $owner"
 # A rebuild that has not finished leaves no data that counts.
 if [ ! -f "$data/PG_VERSION" ] || [ -d "$data.baton-rebuild" ] || [ -d "$BATON_PARAM_SCRATCH/baton$(printf %s "$data" | tr / -).baton-rebuild" ]; then
+  [ -f "$data/PG_VERSION" ] || require_silent_port
   output role=stopped
   exit
 fi
 pid='' socket='' state=''
 [ ! -r "$data/postmaster.pid" ] || { read -r pid; read -r _; read -r _; read -r _; read -r socket; read -r _; read -r _; read -r state; } <"$data/postmaster.pid" || :
 if [ -z "$pid" ] || ! [ "/proc/$pid/cwd" -ef "$data" ]; then
-  server_runs || { require_visible_server; report_from_files stopped; }
+  server_runs || { require_visible_server; require_silent_port; report_from_files stopped; }
 fi
 case $state in
   ready | standby) ;;

@@ -23,5 +23,5 @@ for _ in $(seq 20); do
   sleep 0.1
 done
 set_names '' "$names"
-echo "no standby that streams fits $names; correct synchronous_standby_names, or the application_name of the standby" >&2
+echo "no standby that streams fits $names; if one streams, correct synchronous_standby_names, or the application_name of the standby" >&2
 exit 1

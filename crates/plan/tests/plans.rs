@@ -269,6 +269,11 @@ fn read_automation(name: &str, source: &str) -> String {
             let schedule = drill.format_start();
             format!("{} {schedule} {:?}\n{}", drill.target, drill.stop_when, listed_entries(&drill.plan))
         }
+        Ok(Automation::Service(service)) if service.managed.is_some() => {
+            let steps =
+                |plan: &Plan| Vec::from_iter(plan.steps.iter().map(|step| step.name.as_str())).join(" ");
+            service.generated_plans().iter().map(|plan| format!("{}: {}\n", plan.name, steps(plan))).collect()
+        }
         Ok(Automation::Service(service)) => format!("{service:#?}\n"),
         Ok(Automation::Dataset(dataset)) => {
             let copies = dataset.copies.iter().map(|(region, copy)| {

@@ -138,6 +138,11 @@ impl Side {
             && !is_served(&self.journal.served, unserved)
     }
 
+    /// Whether the leader may be waiting for its confirmation that the permit has ended.
+    pub(super) fn is_revoked(&self) -> bool {
+        self.keeper.permit().is_some_and(|permit| permit.grant == Grant::Revoked)
+    }
+
     /// Whether a source has answered lately.
     pub(super) fn hears(&self, source: Source) -> bool {
         self.answered_ms[source as usize].is_some_and(|at_ms| now_ms() < at_ms + HEARD_TIMEOUT_MS)

@@ -64,7 +64,11 @@ const RARE: [(&str, &[&str], &str); 14] = [
     ),
     ("baton report", &["reviews"], "the actions in reviews"),
     ("baton run", &["graph", "watch", "trace", "verify"], "graphs, traces and the integrity of a timeline"),
-    ("baton service", &["register", "show", "delete"], "showing and deleting a service"),
+    (
+        "baton service",
+        &["register", "show", "resume", "discard", "delete"],
+        "showing, resuming and deleting a service, and discarding commits",
+    ),
     (
         "baton trigger",
         &["register", "show", "test", "disable", "enable", "delete"],

@@ -65,7 +65,9 @@ impl Data for ServiceDetails {
         for problem in service.if_lost.values().flat_map(|recovery| &recovery.problems) {
             problems.extend((!problems.contains(&problem)).then_some(problem));
         }
-        let problems = problems.into_iter().map(|problem| finding("", problem, false));
+        let this_command = format!("  next: baton service show {}\n", service.name);
+        let problems =
+            problems.into_iter().map(|problem| finding("", problem, false).replace(&this_command, ""));
         join_paragraphs([
             head,
             render_sides(service),

@@ -445,3 +445,33 @@ fn one_answer_confirms_a_fence_and_accepts_its_loss() {
         cluster.baton(&["run", "cancel", &run]).success();
     }
 }
+
+#[test]
+fn only_an_operator_pauses_a_managed_service_and_the_audit_says_so() {
+    if !are_installed(&["curl"]) {
+        return;
+    }
+    let cluster = secured(&[]);
+    cluster.register("service", "web", &crate::managed::service_file(&cluster));
+    let as_ = |name: &str| Curl::secured(&cluster, cluster.leader(), name);
+    let (pause, discard) = (json!({"reason": "a new kernel"}), json!({"region": "west", "reason": "tests"}));
+    let accept = json!({"services": ["web"], "to": "west", "accept_loss": true});
+    for (path, body) in [
+        ("/services/web/pause", &pause),
+        ("/services/web/resume", &pause),
+        ("/services/web/discard", &discard),
+        ("/moves", &accept),
+    ] {
+        as_("ana").post(path, body).expect(403);
+    }
+    as_("ci").post("/services/web/pause", &pause).expect(200);
+    assert_eq!(as_("ana").get("/services/web").expect(200)["health"], "paused");
+    as_("ci").post("/services/web/resume", &json!({})).expect(200);
+    assert_ne!(as_("ana").get("/services/web").expect(200)["health"], "paused");
+    as_("ci").post("/services/web/discard", &discard).expect(409);
+    let audit = cluster.baton(&["audit", "list"]).success().stdout;
+    assert!(
+        audit.lines().any(|line| line.contains("program/ci") && line.contains("a new kernel")),
+        "{audit}"
+    );
+}

@@ -30,6 +30,7 @@ mod lasts;
 mod limits;
 mod local;
 mod logins;
+mod managed;
 mod matrix_agents;
 mod matrix_coordinators;
 mod matrix_cuts;

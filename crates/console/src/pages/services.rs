@@ -163,7 +163,7 @@ fn service_rows(service: &Service) -> Vec<[Markup; 7]> {
     let mut inactive = service.regions_in(ServiceState::Inactive);
     inactive.retain(|region| !service.reasons.contains_key(*region));
     rows[0][0] = html! {
-        b { (service.name) }
+        b { (service.name) } " " small { (service.health) }
         @if !inactive.is_empty() { " " small { "inactive in " (format::names(&inactive, MAX_NAMED_REGIONS)) } }
         @if let Some(lease) = &service.lease { br; small { "lease: " (lease.summary) } }
     };

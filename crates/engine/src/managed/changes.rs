@@ -10,6 +10,8 @@ use crate::managed::status::{Commits, Role, Status};
 
 /// A `promote` that has succeeded may take this long to show.
 const PROMOTION_DELAY_MS: u64 = 10_000;
+/// A server may have taken writes between two answers that lie further apart.
+const MAX_GAP_MS: u64 = 5000;
 const MAX_ENDED: usize = 24;
 
 impl ManagedState {
@@ -47,10 +49,11 @@ impl ManagedState {
         now: Stamp,
     ) {
         let Some(side) = self.sides.get_mut(region) else { return };
-        if asked.time_ms <= side.changed_ms.max(side.asked_ms) || side.is_changing() {
+        if asked.time_ms <= side.changed_ms.max(side.asked_ms) || side.is_hidden() {
             return;
         }
         let was_current = side.is_current();
+        let was_heard = side.failure.is_none() && asked.time_ms < side.answered_ms + MAX_GAP_MS;
         (side.asked_ms, side.answered_ms) = (asked.time_ms, now.time_ms);
         let status = match answer {
             Ok(status) => status,
@@ -64,6 +67,9 @@ impl ManagedState {
         if !was_current || side.failure.is_some() || !side.status.as_ref().is_some_and(is_same) {
             side.since_ms = now.time_ms;
         }
+        let has_written = status.position > self.history.newest();
+        side.idle = (status.role != Role::Primary)
+            .then(|| side.idle.filter(|_| was_heard && !has_written).unwrap_or(now));
         (side.status, side.failure) = (Some(status.clone()), None);
         if self.writer.as_deref() == Some(region) {
             self.settle_promotion(region, &status, asked.time_ms);

@@ -76,6 +76,10 @@ impl History {
         }
     }
 
+    pub(super) fn newest(&self) -> Option<u64> {
+        self.marks.last().map(|mark| mark.position)
+    }
+
     /// When the writer was last asked, and had all of its data.
     pub(crate) fn last_seen(&self) -> Option<Stamp> {
         self.marks.last().map(|mark| mark.last)

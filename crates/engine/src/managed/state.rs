@@ -83,6 +83,8 @@ pub struct SideState {
     pub is_whole: bool,
     /// The position at which it ran as a writer that had lost data. Later positions belong to another history.
     pub(super) fork: Option<u64>,
+    /// Since when no answer has shown a primary or a new position.
+    pub(crate) idle: Option<Stamp>,
     /// Since when its ports have been closed for writers.
     pub(crate) closed: Option<Stamp>,
 }
@@ -144,9 +146,14 @@ impl SideState {
         self.attempts.values().any(|verb| verb.changes_server())
     }
 
+    /// Whether an attempt makes its `status` meaningless. A start may take long, and `status` tells how far it is.
+    pub fn is_hidden(&self) -> bool {
+        self.attempts.values().any(|verb| verb.changes_server() && *verb != Verb::Start)
+    }
+
     /// Whether `status` has been asked since the last change.
     pub fn is_current(&self) -> bool {
-        self.asked_ms > self.changed_ms && !self.is_changing()
+        self.asked_ms > self.changed_ms && !self.is_hidden()
     }
 
     /// Its position in its last answer.

@@ -232,10 +232,11 @@ impl<'a> ManagedService<'a> {
         let is_silent = self
             .lease_of(region)
             .is_some_and(|(lease, own)| lease.keeper(own).is_some_and(|keeper| !keeper.is_listening));
-        match side.failure {
+        let role = match side.failure {
             Some(_) => is_silent.then_some(Role::Stopped),
             None => side.status.as_ref().map(|status| status.role),
-        }
+        };
+        role.map(|role| if role == Role::Stopped && side.is_changing() { Role::Starting } else { role })
     }
 
     /// Whether a side is the writer, and its present answer has all data that was ever seen.
@@ -260,7 +261,9 @@ impl<'a> ManagedService<'a> {
             .history
             .last_seen()
             .filter(|_| self.role(writer) == Some(Role::Stopped) && self.is_whole(writer));
-        self.record.loss_ms(region, closed.or(stopped).unwrap_or(self.now))
+        let idle = self.record.sides.get(writer)?.idle.filter(|_| self.role(writer).is_some());
+        let ends = [closed.or(stopped).unwrap_or(self.now)].into_iter().chain(idle);
+        ends.filter_map(|end| self.record.loss_ms(region, end)).min()
     }
 
     /// Whether clients can reach a side past its keeper.

@@ -16,7 +16,11 @@ impl State {
     pub(super) fn broken_references(&self, changes: &ChangeSet) -> Vec<Conflict> {
         let stored =
             BTreeMap::from_iter(changes.stored.iter().map(|(document, _)| (document.id(), document)));
-        let is_replaced = |id: &DocumentId| stored.contains_key(id) || changes.deleted.contains(id);
+        // Generated plans go with their service.
+        let is_generated =
+            |id: &DocumentId| id.kind == DocumentKind::Plan && self.owner_of_plan(&id.name).is_some();
+        let is_replaced =
+            |id: &DocumentId| stored.contains_key(id) || changes.deleted.contains(id) || is_generated(id);
         let check = |id: &DocumentId, reference: &Reference<'_>| {
             let to = &reference.to;
             match stored.get(to) {

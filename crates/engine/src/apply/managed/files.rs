@@ -1,7 +1,7 @@
 //! Registers and deletes managed services. Their plans belong to them, and nothing else may start or change those.
 
 use baton_plan::automation::Kind;
-use baton_plan::managed::{FROM, Job, TO};
+use baton_plan::managed::{FROM, Job, Managed, TO};
 use baton_plan::service::{Service, lock_of_service};
 use baton_plan::{Automation, Plan};
 
@@ -116,6 +116,17 @@ impl State {
         {
             return refuse(format!(
                 "the primary of `{name}` is in {writer}, so that side cannot be removed; move the service first"
+            ));
+        }
+        let address = |file: &Managed| {
+            let side = file.side(service.writer()?)?;
+            Some(["host", "port"].map(|key| side.values.get(key).cloned()))
+        };
+        if service.record.pause.is_none()
+            && new.managed.as_deref().is_some_and(|new| address(new) != address(service.file))
+        {
+            return refuse(format!(
+                "the file changes the host or the port of the primary of `{name}`; if that is right, run `baton service pause {name}` first"
             ));
         }
         match service.lease {

@@ -105,7 +105,7 @@ impl State {
             return Err(format!(
                 "it needs no move, but is not known to serve there; see `baton service show {name}`"
             ));
-        } else if from != to && service.record.pause.is_some() {
+        } else if acceptance.is_none() && service.record.pause.is_some() {
             return Err(format!("it is paused; run `baton service resume {name}` first"));
         }
         // It follows the other service, so it can only be asked to go where that is going.

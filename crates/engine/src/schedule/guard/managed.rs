@@ -277,6 +277,7 @@ impl Judge<'_> {
                 Verdict::Done(format!("{side} serves").into())
             }
             _ if !service.has_agent(side) => self.object(side, Obstacle::NoAgent),
+            Some(Role::Stopped) if has_data => refuse(format!("{side} has stopped")),
             // A service without data may need long to start, and the old side serves meanwhile.
             Some(Role::Starting) if !has_data => self.wait(30 * PATIENCE_MS, format!("{side} is starting")),
             _ => self.wait(2 * PATIENCE_MS, format!("`status` does not report a primary in {side}")),

@@ -363,6 +363,9 @@ fn write_log(version: u32) -> Writer {
                 .apply(Command::ChangeAutomation { request, kind, name, change, reason })
                 .expect("it is changed");
         }
+        if version >= 6 {
+            manage_notes(&mut writer);
+        }
         let (request, off, reason) = (writer.request(), true, "we move".to_owned());
         writer.apply(Command::SwitchAutomation { request, off, reason }).expect("automation is off");
         writer.signal("prometheus", "region", "north", None).expect("the signal is kept");
@@ -537,32 +540,6 @@ fn write_log(version: u32) -> Writer {
             writer
                 .apply(Command::PassGate { run: "site-1".into(), step: "lag".into() })
                 .expect("it is ignored");
-            writer.register_automation(MANAGED);
-            let outputs = [("role", "primary"), ("position", "7"), ("lineage", "1/2"), ("commits", "alone")];
-            let outputs =
-                outputs.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
-            for (region, answer) in
-                [("east", managed::Status::parse(&outputs, true)), ("west", Err("it hangs".into()))]
-            {
-                let asked = Stamp { time_ms: writer.state.stamp.time_ms + 1, ..writer.state.stamp };
-                let record =
-                    Command::RecordStatus { service: "notes".into(), region: region.into(), asked, answer };
-                writer.apply(record).expect("the answer is kept");
-            }
-            let page = Some(Question { text: "it is down".into(), next: "baton service show notes".into() });
-            let orders = vec![
-                Order::Adopt("east".into()),
-                Order::Run(Job::Start, "west".into()),
-                Order::Report(managed::Report { health: Health::Down, is_asking: true, page }),
-            ];
-            let generation = writer.state.service("notes").expect("a service").1.generation;
-            let steer = Command::Steer { service: "notes".into(), generation, orders, salt: "salt".into() };
-            writer.apply(steer).expect("the pilot is obeyed");
-            for wish in [Wish::Discard("west".into()), Wish::Resume, Wish::Pause] {
-                let (request, service, reason, salt) =
-                    (writer.request(), "notes".into(), "why".into(), "salt".into());
-                writer.apply(Command::Wish { request, service, wish, reason, salt }).expect("it is granted");
-            }
         }
         for name in ["old", "drilled"] {
             writer.register(&format!("\nkind: Plan\nmetadata: {{name: {name}}}\n{WAITING}"));
@@ -629,6 +606,34 @@ fn write_log(version: u32) -> Writer {
         writer.choose("fence", Choice::Repeat { despite_effects: true });
     }
     writer
+}
+
+/// The commands about a managed service.
+fn manage_notes(writer: &mut Writer) {
+    writer.register_automation(MANAGED);
+    let outputs = [("role", "primary"), ("position", "7"), ("lineage", "1/2"), ("commits", "alone")];
+    let outputs = outputs.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+    for (region, answer) in
+        [("east", managed::Status::parse(&outputs, true)), ("west", Err("it hangs".into()))]
+    {
+        let asked = Stamp { time_ms: writer.state.stamp.time_ms + 1, ..writer.state.stamp };
+        let record = Command::RecordStatus { service: "notes".into(), region: region.into(), asked, answer };
+        writer.apply(record).expect("the answer is kept");
+    }
+    let page = Some(Question { text: "it is down".into(), next: "baton service show notes".into() });
+    let orders = vec![
+        Order::Adopt("east".into()),
+        Order::Run(Job::Start, "west".into()),
+        Order::Report(managed::Report { health: Health::Down, is_asking: true, page }),
+    ];
+    let generation = writer.state.service("notes").expect("a service").1.generation;
+    let steer = Command::Steer { service: "notes".into(), generation, orders, salt: "salt".into() };
+    writer.apply(steer).expect("the pilot is obeyed");
+    for wish in [Wish::Discard("west".into()), Wish::Resume, Wish::Pause] {
+        let (request, service, reason, salt) =
+            (writer.request(), "notes".into(), "why".into(), "salt".into());
+        writer.apply(Command::Wish { request, service, wish, reason, salt }).expect("it is granted");
+    }
 }
 
 /// Every event of a version, in the order in which they are stored.

@@ -1,0 +1,99 @@
+//! Managed services without data, which need no keepers. The trials `managed` and `tutorial` have those with data.
+
+use serde_json::{Value, json};
+
+use crate::monitoring::metrics;
+use crate::support::{Cluster, SHORT_LEASES};
+
+/// Its server is a file. The file `broken-REGION` makes `start` fail.
+pub(crate) fn service_file(cluster: &Cluster) -> String {
+    let (server, broken, route) = (cluster.file("server"), cluster.file("broken"), cluster.file("route"));
+    format!(
+        "apiVersion: baton/v1
+kind: Service
+metadata: {{name: web}}
+spec:
+  failover: automatic
+  sides: [{{region: east, agent: e1}}, {{region: west, agent: w1}}]
+  commands:
+    status: if [ -e {server}-$BATON_REGION ]; then echo role=primary; else echo role=stopped; fi > $BATON_OUTPUT
+    start: if [ -e {broken}-$BATON_REGION ]; then echo the disk is gone; exit 1; fi; touch {server}-$BATON_REGION
+    stop: rm -f {server}-$BATON_REGION
+    route: echo $BATON_REGION >> {route}
+"
+    )
+}
+
+fn start() -> Cluster {
+    let cluster = Cluster::start(&[("e1", "east"), ("w1", "west")], SHORT_LEASES);
+    cluster.register("service", "web", &service_file(&cluster));
+    wait_until_it_runs_only_in(&cluster, "east");
+    cluster
+}
+
+fn show(cluster: &Cluster) -> Value {
+    cluster.json(&["service", "show", "web"])
+}
+
+fn wait_until_it_runs_only_in(cluster: &Cluster, region: &str) {
+    let runs_in = |side: &str| cluster.path(&format!("server-{side}")).exists();
+    cluster.wait_until(region, || {
+        ["east", "west"].into_iter().all(|side| runs_in(side) == (side == region))
+            && cluster.witness("route").last().is_some_and(|last| last == region)
+            && show(cluster)["health"] == "serving"
+    });
+}
+
+#[test]
+fn it_is_restarted_and_moved_and_its_old_side_is_stopped_when_that_returns() {
+    let mut cluster = start();
+    std::fs::remove_file(cluster.path("server-east")).expect("the server ends");
+    wait_until_it_runs_only_in(&cluster, "east");
+
+    cluster.kill_agent("e1");
+    cluster.wait_until("the move", || cluster.path("server-west").exists());
+    cluster.replace_leader();
+    cluster.start_agent("e1");
+    wait_until_it_runs_only_in(&cluster, "west");
+
+    cluster.baton(&["run", "start", "web-move"]).fails_with(7, "belongs to the managed service");
+    cluster.baton(&["service", "move", "web", "--home", "--wait"]).success();
+    wait_until_it_runs_only_in(&cluster, "east");
+    assert_eq!(show(&cluster)["regions"], json!({"east": "active", "west": "inactive"}));
+}
+
+#[test]
+fn a_command_that_always_fails_pages_once_with_its_last_lines() {
+    let mut cluster = start();
+    let observed = cluster.observe_server(1);
+    cluster.wait_until_ready();
+    let spec = format!(
+        "{{on: [needs_person], command: 'echo \"$BATON_PARAM_REASON\" >> {}'}}",
+        cluster.file("pages")
+    );
+    let file =
+        format!("apiVersion: baton/v1\nkind: Notification\nmetadata: {{name: oncall}}\nspec: {spec}\n");
+    cluster.register("notification", "oncall", &file);
+    for side in ["east", "west"] {
+        cluster.write(&format!("broken-{side}"), "");
+    }
+    std::fs::remove_file(cluster.path("server-east")).expect("the server ends");
+    cluster.wait_for_witness("pages");
+    let shown = show(&cluster);
+    assert!(
+        shown["health"] == "down" && shown["needs_person"] == true && shown["down_since"].is_string(),
+        "{shown}"
+    );
+    let is_down = || {
+        let all = metrics(&observed);
+        all.lines().any(|line| {
+            line.starts_with("baton_service_health") && line.contains("\"down\"") && line.ends_with(" 1.0")
+        })
+    };
+    cluster.wait_until("the metric", is_down);
+
+    std::fs::remove_file(cluster.path("broken-west")).expect("the disk returns");
+    wait_until_it_runs_only_in(&cluster, "west");
+    let pages = cluster.witness("pages");
+    assert!(pages.len() == 1 && pages[0].contains("the disk is gone"), "{pages:?}");
+}

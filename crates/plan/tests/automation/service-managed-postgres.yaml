@@ -1,0 +1,9 @@
+apiVersion: baton/v1
+kind: Service
+metadata: {name: shop}
+spec:
+  uses: postgres
+  with: {synchronous: true}
+  sides:
+    - {region: east, agent: east-1, host: 10.0.1.7}
+    - {region: west, agent: west-1, host: 10.0.2.7, with: {data: /srv/pg}}
