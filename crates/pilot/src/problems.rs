@@ -110,7 +110,10 @@ fn no_writer(facts: &Facts<'_>) -> Finding {
     let sides = Vec::from_iter(facts.regions().map(|region| describe(facts, region))).join(", and ");
     let text = format!("Baton cannot tell which side of {name} has the data that counts: {sides}");
     let likely = facts.regions().find(|region| facts.holds_permit(region)).unwrap_or("REGION");
-    let next = if facts.has_data() && facts.outage_ms() >= RETURN_MS {
+    let next = if facts.has_data()
+        && facts.outage_ms() >= RETURN_MS
+        && facts.regions().any(|region| facts.service.role(region).is_some())
+    {
         format!("baton service set {name} {likely} active --reason \"…\"")
     } else {
         show(facts)
@@ -165,7 +168,11 @@ fn outage(facts: &Facts<'_>) -> Option<Finding> {
     let text =
         format!("{name} {state}: {cause}{}", failure.map(|(_, why)| format!(". {why}")).unwrap_or_default());
     if let Some((run, _)) = facts.state.managed_move(name) {
-        return Some(finding(is_late && facts.is_overdue(), format!("{text}. {run} moves it"), show(facts)));
+        return Some(finding(
+            facts.outage_ms() >= MAX_SILENCE_MS,
+            format!("{text}. {run} moves it"),
+            show(facts),
+        ));
     } else if facts.state.automations.off().is_some() {
         return Some(finding(
             is_late,
@@ -290,7 +297,7 @@ fn failing_verb(facts: &Facts<'_>, region: &str) -> Option<Finding> {
     let may_have_commits = side.standing == Standing::Former
         || side.standing == Standing::Stale && !service.record.has_lineage(region);
     Some(match job {
-        Job::Follow if may_have_commits && !side.may_discard => finding(
+        Job::Follow if may_have_commits && side.has_had_data && !side.may_discard => finding(
             needs_person,
             format!("{why}. If it refuses to discard commits, only a person can allow that"),
             discard(facts, region),

@@ -2,7 +2,7 @@
 //!
 //! A row returns `None` if it does not apply, and no orders if it waits.
 
-use baton_engine::managed::{Commits, Order, Role, Standing};
+use baton_engine::managed::{Commits, Order, Role, Standing, Task};
 use baton_lease::{Health as Ports, Progress};
 use baton_plan::managed::Job;
 
@@ -260,6 +260,11 @@ fn start_copy(facts: &Facts<'_>, region: &str) -> Orders {
 
 fn follow(facts: &Facts<'_>, region: &str) -> Orders {
     let (service, side) = (&facts.service, facts.side(region));
+    // The start of a former writer may hang, and would hold up its rebuild.
+    let is_obsolete = |task: &Task| task.job == Job::Start && task.side == region && task.from == region;
+    if let Some((run, _)) = service.record.tasks.iter().find(|(_, task)| is_obsolete(task)) {
+        return when(facts.state.goes_on(run) && facts.is_sound(), Order::Cancel(run.clone()));
+    }
     let may_connect =
         service.record.has_lineage(region) && matches!(side.standing, Standing::Copy | Standing::Stale);
     let patience_ms = match service.role(region)? {

@@ -97,3 +97,17 @@ fn a_command_that_always_fails_pages_once_with_its_last_lines() {
     let pages = cluster.witness("pages");
     assert!(pages.len() == 1 && pages[0].contains("the disk is gone"), "{pages:?}");
 }
+
+#[test]
+fn a_start_that_hangs_is_ended_once_another_side_serves() {
+    let cluster = start();
+    let hang =
+        format!("start: if [ $BATON_REGION = east ]; then {}; fi; if", cluster.blocking_command("never"));
+    cluster.register("service", "web", &service_file(&cluster).replace("start: if", &hang));
+    std::fs::remove_file(cluster.path("server-east")).expect("the server ends");
+    cluster.wait_until("the start", || show(&cluster)["sides"][0]["role"] == "starting");
+    cluster.baton(&["service", "move", "web", "--to", "west", "--wait"]).success();
+    wait_until_it_runs_only_in(&cluster, "west");
+    let running = || cluster.baton(&["run", "list", "--status", "running", "-o", "name"]).success().stdout;
+    cluster.wait_until("the end of the start", || running().is_empty());
+}

@@ -18,8 +18,13 @@ impl ManagedState {
     /// Follows a new file. Its verbs may differ, so all sides are asked again, and failed runs get another chance.
     pub(crate) fn register(&mut self, file: &Managed, now_ms: u64) {
         self.sides.retain(|region, _| file.side(region).is_some());
+        // A side that joins later may follow a server that has left.
+        let standing = if self.writer.is_some() { Standing::Former } else { Standing::Stale };
         for side in &file.sides {
-            self.sides.entry(side.region.clone()).or_default().changed_ms = now_ms;
+            self.sides
+                .entry(side.region.clone())
+                .or_insert(SideState { standing, ..SideState::default() })
+                .changed_ms = now_ms;
         }
         self.ended.retain(|ended| ended.failure.is_none());
     }
@@ -70,6 +75,7 @@ impl ManagedState {
         let has_written = status.position > self.history.newest();
         side.idle = (status.role != Role::Primary)
             .then(|| side.idle.filter(|_| was_heard && !has_written).unwrap_or(now));
+        side.has_had_data |= status.position.is_some();
         (side.status, side.failure) = (Some(status.clone()), None);
         if self.writer.as_deref() == Some(region) {
             self.settle_promotion(region, &status, asked.time_ms);

@@ -19,6 +19,8 @@ pub enum Order {
     Run(Job, String),
     /// Records how the service is.
     Report(Report),
+    /// Cancels this run of the service.
+    Cancel(String),
 }
 
 /// How a service is, as its clients would say.

@@ -28,7 +28,7 @@ pub(crate) static MANAGED_OBJECTIVES: Object = Object {
 };
 
 pub(crate) static COMMANDS: Object = Object {
-    name: "the commands of a service",
+    name: "the list of commands",
     doc: "Each command runs on the agent of its side. It is a shell string, an argument list, or a mapping.",
     keys: &[
         key(

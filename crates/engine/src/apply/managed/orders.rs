@@ -33,11 +33,17 @@ impl State {
         self.records().managed(name).ok_or_else(|| Rejection::Refused(why()))
     }
 
+    /// Whether a run is in the state, and is neither being canceled nor failing.
+    pub fn goes_on(&self, run: &str) -> bool {
+        self.runs.get(run).is_some_and(|run| run.heading() == Heading::Through)
+    }
+
     /// The move of a managed service that is under way, and that nobody has canceled.
     pub fn managed_move(&self, name: &str) -> Option<(&str, &Task)> {
         let mut tasks = self.service(name)?.1.managed()?.tasks.iter();
-        let goes_on = |id: &str| self.runs.get(id).is_some_and(|run| run.heading() == Heading::Through);
-        tasks.find(|(id, task)| task.job == Job::Move && goes_on(id)).map(|(id, task)| (id.as_str(), task))
+        tasks
+            .find(|(id, task)| task.job == Job::Move && self.goes_on(id))
+            .map(|(id, task)| (id.as_str(), task))
     }
 
     /// Whether a run of a managed service has failed like the one before it. The service's question covers both.
@@ -90,6 +96,9 @@ impl State {
         match order {
             Order::Report(report) => self.report_health(at, name, report),
             Order::Close(region) => self.services.change_lease(at, (name, region), Lease::revoke),
+            Order::Cancel(run) if service.record.tasks.contains_key(run) => {
+                self.cancel_unasked(at, run, false, "another side has become the primary");
+            }
             Order::Adopt(region) if may_adopt(&service, region) => {
                 self.services.change_managed(at, name, Some("its status"), |record| {
                     record.set_writer(region);
