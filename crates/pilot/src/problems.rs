@@ -297,7 +297,7 @@ fn failing_verb(facts: &Facts<'_>, region: &str) -> Option<Finding> {
     let may_have_commits = side.standing == Standing::Former
         || side.standing == Standing::Stale && !service.record.has_lineage(region);
     Some(match job {
-        Job::Follow if may_have_commits && side.has_had_data && !side.may_discard => finding(
+        Job::Follow if may_have_commits && !side.may_discard => finding(
             needs_person,
             format!("{why}. If it refuses to discard commits, only a person can allow that"),
             discard(facts, region),

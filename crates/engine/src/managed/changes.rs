@@ -75,7 +75,6 @@ impl ManagedState {
         let has_written = status.position > self.history.newest();
         side.idle = (status.role != Role::Primary)
             .then(|| side.idle.filter(|_| was_heard && !has_written).unwrap_or(now));
-        side.has_had_data |= status.position.is_some();
         (side.status, side.failure) = (Some(status.clone()), None);
         if self.writer.as_deref() == Some(region) {
             self.settle_promotion(region, &status, asked.time_ms);

@@ -77,8 +77,6 @@ pub struct SideState {
     pub attempts: BTreeMap<u64, Verb>,
     /// How its data relates to the writer's.
     pub standing: Standing,
-    /// It has reported a position at some time.
-    pub has_had_data: bool,
     /// A person lets it discard its own commits.
     pub may_discard: bool,
     /// It is the writer, and its last answer had all data that was ever seen.
