@@ -54,7 +54,8 @@ fn check_servers(shared: &Shared, senders: &mut Senders) -> anyhow::Result<()> {
     let watched: BTreeMap<String, BTreeSet<SocketAddr>> =
         shared.sides().iter().map(|(service, side)| (service.clone(), side.watched())).collect();
     for (service, ports) in watched {
-        let coverage = judge_coverage(&ports, &protected, &processes).context("cannot list the listeners")?;
+        let coverage = judge_coverage(&ports, &protected, &processes)
+            .context("cannot list the listeners; load the module tcp_diag")?;
         if shared.sides().get_mut(&service).is_some_and(|side| side.note_coverage(coverage)) {
             shared.news.notify_one();
         }

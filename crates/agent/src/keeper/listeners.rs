@@ -1,9 +1,8 @@
 //! Finds out whether a server listens on a port, and where else it does.
 
 use std::collections::BTreeSet;
-use std::fs::File;
-use std::io::{self, BufRead, BufReader};
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use baton_lease::Coverage;
@@ -12,22 +11,12 @@ use tokio::net::TcpSocket;
 use tokio::time::timeout;
 
 use super::processes::Process;
+use crate::os::connections::{Connection, list_listeners};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(200);
-/// The state `LISTEN` in the kernel's list.
-const LISTEN: &str = "0A";
 
-#[derive(Debug, Clone, Copy)]
-struct Listener {
-    address: SocketAddr,
-    user: u32,
-    inode: u64,
-}
-
-impl Listener {
-    fn serves(&self, port: &SocketAddr) -> bool {
-        covers(port, &self.address) || covers(&self.address, port)
-    }
+fn serves(listener: &Connection, port: &SocketAddr) -> bool {
+    covers(port, &listener.local) || covers(&listener.local, port)
 }
 
 /// Whether all that reaches an address passes this port.
@@ -37,7 +26,7 @@ pub(super) fn covers(port: &SocketAddr, address: &SocketAddr) -> bool {
 
 /// Those of the addresses at which no server listens. An error says nothing about any server.
 pub(super) async fn find_unserved(wanted: BTreeSet<SocketAddr>) -> io::Result<BTreeSet<SocketAddr>> {
-    let tried = find_unlisted(wanted)?.into_iter().map(|address| async move {
+    let tried = find_unlisted(wanted).into_iter().map(|address| async move {
         // Only a connection finds a server that is in a container.
         let target = target(address);
         let socket = if target.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
@@ -53,13 +42,13 @@ pub(super) fn judge_coverage(
     protected: &BTreeSet<SocketAddr>,
     processes: &[Process],
 ) -> io::Result<Coverage> {
-    let listeners = read_listeners()?.collect::<io::Result<Vec<Listener>>>()?;
+    let listeners = list_listeners()?;
     let mut coverage = Coverage::Complete;
     for port in ports {
-        let Some(own) = listeners.iter().find(|listener| listener.serves(port)) else {
+        let Some(own) = listeners.iter().find(|listener| serves(listener, port)) else {
             // The second look is for a server that has just started.
             if std::net::TcpStream::connect_timeout(&target(*port), CONNECT_TIMEOUT).is_ok()
-                && !find_unlisted([*port].into())?.is_empty()
+                && !find_unlisted([*port].into()).is_empty()
             {
                 return Ok(Coverage::Forwarded(*port));
             }
@@ -70,18 +59,18 @@ pub(super) fn judge_coverage(
             return Ok(Coverage::Forwarded(*port));
         }
         let missed = listeners.iter().find(|other| {
-            other.address.port() == port.port()
-                && !protected.iter().any(|protected| covers(protected, &other.address))
-                && (other.serves(port) || may_be_one_server(own, other, processes))
+            other.local.port() == port.port()
+                && !protected.iter().any(|protected| covers(protected, &other.local))
+                && (serves(other, port) || may_be_one_server(own, other, processes))
         });
         if let Some(missed) = missed {
-            return Ok(Coverage::Misses(missed.address));
+            return Ok(Coverage::Misses(missed.local));
         }
     }
     Ok(coverage)
 }
 
-fn may_be_one_server(own: &Listener, other: &Listener, processes: &[Process]) -> bool {
+fn may_be_one_server(own: &Connection, other: &Connection, processes: &[Process]) -> bool {
     let mut owners =
         processes.iter().filter(|process| process.user == other.user && process.has_socket(other.inode));
     own.user == other.user && owners.next().is_none_or(|process| process.has_socket(own.inode))
@@ -92,41 +81,10 @@ fn target(port: SocketAddr) -> SocketAddr {
 }
 
 /// Asks the kernel first. Servers count connections that send nothing, and some then block the client.
-fn find_unlisted(mut wanted: BTreeSet<SocketAddr>) -> io::Result<BTreeSet<SocketAddr>> {
-    let mut listeners = read_listeners()?;
-    while !wanted.is_empty()
-        && let Some(listener) = listeners.next().transpose()?
-    {
-        wanted.retain(|address| !listener.serves(address));
-    }
-    Ok(wanted)
-}
-
-fn read_listeners() -> io::Result<impl Iterator<Item = io::Result<Listener>>> {
-    let opened = ["/proc/net/tcp", "/proc/net/tcp6"].into_iter().map(File::open);
-    let files =
-        opened.filter(|file| !file.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::NotFound));
-    // The listeners come first. For any line after them, the kernel searches its whole table of connections.
-    Ok(files.collect::<io::Result<Vec<File>>>()?.into_iter().flat_map(|file| {
-        let lines = BufReader::with_capacity(64, file).lines().skip(1);
-        lines.map_while(|line| line.map(|line| parse_listener(&line)).transpose())
-    }))
-}
-
-/// An address is written as words of 32 bits, each in the order of this machine.
-fn parse_listener(line: &str) -> Option<Listener> {
-    let [_, local, _, LISTEN, _, _, _, user, _, inode, ..] = Vec::from_iter(line.split_whitespace())[..]
-    else {
-        return None;
-    };
-    let (host, port) = local.split_once(':')?;
-    let word = |at: usize| Some(u32::from_str_radix(host.get(at..at + 8)?, 16).ok()?.to_ne_bytes());
-    let bytes = (0..host.len()).step_by(8).map(word).collect::<Option<Vec<_>>>()?.concat();
-    let ip = <[u8; 4]>::try_from(&bytes[..])
-        .map(IpAddr::from)
-        .or(<[u8; 16]>::try_from(&bytes[..]).map(IpAddr::from));
-    let address = SocketAddr::new(ip.ok()?.to_canonical(), u16::from_str_radix(port, 16).ok()?);
-    Some(Listener { address, user: user.parse().ok()?, inode: inode.parse().ok()? })
+fn find_unlisted(mut wanted: BTreeSet<SocketAddr>) -> BTreeSet<SocketAddr> {
+    let listeners = list_listeners().unwrap_or_default();
+    wanted.retain(|address| !listeners.iter().any(|listener| serves(listener, address)));
+    wanted
 }
 
 #[cfg(test)]
@@ -141,7 +99,7 @@ mod tests {
         let server = TcpListener::bind("127.0.0.7:0").unwrap();
         let served = server.local_addr().unwrap();
         let other = SocketAddr::from(([127, 0, 0, 8], served.port()));
-        assert_eq!(find_unlisted([served, other].into()).unwrap(), [other].into());
+        assert_eq!(find_unlisted([served, other].into()), [other].into());
     }
 
     #[test]

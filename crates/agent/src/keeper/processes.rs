@@ -30,7 +30,7 @@ pub(super) fn list() -> io::Result<Vec<Process>> {
 
 impl Process {
     /// Whether it has the socket with this inode. Only root and its own user can see that.
-    pub(super) fn has_socket(&self, inode: u64) -> bool {
+    pub(super) fn has_socket(&self, inode: u32) -> bool {
         let name = PathBuf::from(format!("socket:[{inode}]"));
         let mut files = fs::read_dir(self.folder.join("fd")).into_iter().flatten().flatten();
         files.any(|file| fs::read_link(file.path()).is_ok_and(|target| target == name))

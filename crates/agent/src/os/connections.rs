@@ -1,4 +1,4 @@
-//! Lists and resets TCP connections through netlink. The layouts are those of the kernel's `inet_diag.h`.
+//! Lists TCP listeners and connections, and resets connections, through netlink. The layouts are those of the kernel's `inet_diag.h`.
 
 use std::net::{IpAddr, SocketAddr};
 use std::os::fd::OwnedFd;
@@ -17,23 +17,34 @@ const ID_BYTES: usize = 48;
 const IPV4: u8 = 2;
 const IPV6: u8 = 10;
 /// `ESTABLISHED`, `FIN_WAIT1` and `CLOSE_WAIT`, in which the other end may wait for something.
-const STATES: u32 = 1 << 1 | 1 << 4 | 1 << 8;
+const CONNECTED: u32 = 1 << 1 | 1 << 4 | 1 << 8;
+const LISTENING: u32 = 1 << 10;
 
-/// This host's end of a connection.
+/// This host's end of a connection, or a listener.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Connection {
     pub(crate) local: SocketAddr,
     pub(crate) remote: SocketAddr,
     pub(crate) user: u32,
+    pub(crate) inode: u32,
     family: u8,
     /// It has the socket's cookie. With addresses alone, the kernel would take the listener for a connection that has ended.
     id: [u8; ID_BYTES],
 }
 
 pub(crate) fn list() -> Result<Vec<Connection>, Errno> {
+    list_in(CONNECTED)
+}
+
+/// Unlike `/proc/net/tcp`, this does not make the kernel search its whole table of connections.
+pub(crate) fn list_listeners() -> Result<Vec<Connection>, Errno> {
+    list_in(LISTENING)
+}
+
+fn list_in(states: u32) -> Result<Vec<Connection>, Errno> {
     let (socket, mut connections) = (open_socket()?, Vec::new());
     for family in [IPV4, IPV6] {
-        let answer = exchange(&socket, &request(LIST, DUMP, family, &[0; ID_BYTES]))?;
+        let answer = exchange(&socket, &request(LIST, DUMP, family, states, &[0; ID_BYTES]))?;
         let mut rest = &answer[..];
         while let Some(length) = rest.first_chunk().map(|length| u32::from_ne_bytes(*length) as usize)
             && let Some((message, next)) = rest.split_at_checked(length.next_multiple_of(4).max(HEADER_BYTES))
@@ -49,7 +60,7 @@ pub(crate) fn list() -> Result<Vec<Connection>, Errno> {
 pub(crate) fn reset(connections: &[Connection]) -> Result<(), Errno> {
     let socket = open_socket()?;
     for connection in connections {
-        match exchange(&socket, &request(DESTROY, 0, connection.family, &connection.id)) {
+        match exchange(&socket, &request(DESTROY, 0, connection.family, CONNECTED, &connection.id)) {
             Ok(_) | Err(Errno::NOENT | Errno::STALE) => {}
             Err(error) => return Err(error),
         }
@@ -61,8 +72,8 @@ fn open_socket() -> Result<OwnedFd, Errno> {
     socket_with(AddressFamily::NETLINK, SocketType::RAW, SocketFlags::CLOEXEC, Some(netlink::SOCK_DIAG))
 }
 
-fn request(kind: u16, flags: u16, family: u8, id: &[u8; ID_BYTES]) -> Vec<u8> {
-    let body = [&[family, TCP, 0, 0][..], &STATES.to_ne_bytes(), id].concat();
+fn request(kind: u16, flags: u16, family: u8, states: u32, id: &[u8; ID_BYTES]) -> Vec<u8> {
+    let body = [&[family, TCP, 0, 0][..], &states.to_ne_bytes(), id].concat();
     let length = (HEADER_BYTES + body.len()) as u32;
     [&length.to_ne_bytes()[..], &kind.to_ne_bytes(), &(REQUEST | flags).to_ne_bytes(), &[0; 8], &body]
         .concat()
@@ -77,6 +88,7 @@ fn parse(body: &[u8]) -> Option<Connection> {
         };
         Some(SocketAddr::new(host.to_canonical(), u16::from_be_bytes(*id[port_at..].first_chunk()?)))
     };
-    let user = u32::from_ne_bytes(*body.get(64..)?.first_chunk()?);
-    Some(Connection { local: address(0, 4)?, remote: address(2, 20)?, user, family, id })
+    let number = |at: usize| Some(u32::from_ne_bytes(*body.get(at..)?.first_chunk()?));
+    let (user, inode) = (number(64)?, number(68)?);
+    Some(Connection { local: address(0, 4)?, remote: address(2, 20)?, user, inode, family, id })
 }
