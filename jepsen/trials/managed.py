@@ -232,8 +232,9 @@ def idle_cost(shop: Shop) -> None:
     def seconds(pid: int) -> float:
         return sum(map(int, Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()[11:15])) / os.sysconf("SC_CLK_TCK")
 
-    def used(server: Postgres) -> float:
-        return sum(map(seconds, [*(shop.world.processes[role, server.region].pid for role in ("agent", "keeper")), server.pids()[0]]))
+    def used(server: Postgres) -> dict[str, float]:
+        pids = {role: shop.world.processes[role, server.region].pid for role in ("agent", "keeper")} | {"server": server.pids()[0]}
+        return {name: seconds(pid) for name, pid in pids.items()}
 
     shop.manage()
     with shop.client.turn:
@@ -241,7 +242,8 @@ def idle_cost(shop: Shop) -> None:
         before = [used(shop.east), used(shop.west)]
         time.sleep(30)
         for server, earlier in zip((shop.east, shop.west), before):
-            print(f"{server.region} uses {(used(server) - earlier) / 0.3:.1f} % of a core")
+            shares = {name: round((now - earlier[name]) / 0.3, 1) for name, now in used(server).items()}
+            print(f"{server.region} uses {sum(shares.values()):.1f} % of a core: {shares}")
 
 
 tutorials = Group("tutorial", ["curl"], lambda world: world)

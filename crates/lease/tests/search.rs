@@ -250,8 +250,8 @@ impl Search {
     }
 
     fn elect(&self, world: &mut World) {
-        world.leader =
-            Leader::new(if self.breaks(Broken::NewLeaderHasNotPromised) { 0 } else { world.now_ms });
+        let since_ms = if self.breaks(Broken::NewLeaderHasNotPromised) { 0 } else { world.now_ms };
+        world.leader = Leader::continuing(&world.lease, since_ms);
         world
             .late
             .take_if(|late| matches!(late, Late::Request(_, Source::Leader, ..) | Late::Observation(_)));

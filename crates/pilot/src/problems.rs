@@ -234,10 +234,6 @@ fn outage(facts: &Facts<'_>) -> Option<Finding> {
     Some(finding(is_late || is_failing || is_proposal, format!("{text}. {more}"), next))
 }
 
-fn discard(facts: &Facts<'_>, region: &str) -> String {
-    format!("baton service discard {} {region} --reason \"…\"", facts.service.name)
-}
-
 fn own_commits(facts: &Facts<'_>, region: &str) -> Option<Finding> {
     let (side, name) = (facts.side(region), facts.service.name);
     let text = || {
@@ -247,7 +243,7 @@ fn own_commits(facts: &Facts<'_>, region: &str) -> Option<Finding> {
         )
     };
     (side.standing == Standing::Diverged && !side.may_discard)
-        .then(|| finding(true, text(), discard(facts, region)))
+        .then(|| finding(true, text(), format!("baton service discard {name} {region} --reason \"…\"")))
 }
 
 fn keeps_failing(facts: &Facts<'_>, job: Job, region: &str) -> bool {
@@ -293,17 +289,7 @@ fn failing_verb(facts: &Facts<'_>, region: &str) -> Option<Finding> {
         .iter()
         .filter(|job| is_unfinished(job))
         .find_map(|job| Some((*job, last_failure(facts, *job, region)?)))?;
-    let needs_person = keeps_failing(facts, job, region);
-    let may_have_commits = side.standing == Standing::Former
-        || side.standing == Standing::Stale && !service.record.has_lineage(region);
-    Some(match job {
-        Job::Follow if may_have_commits && !side.may_discard => finding(
-            needs_person,
-            format!("{why}. If it refuses to discard commits, only a person can allow that"),
-            discard(facts, region),
-        ),
-        _ => finding(needs_person, why, show(facts)),
-    })
+    Some(finding(keeps_failing(facts, job, region), why, show(facts)))
 }
 
 fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Finding> {
@@ -318,14 +304,11 @@ fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Finding> {
         Some(Obstacle::NoFence) if facts.lacks_permit() => {
             ("its keepers have no permit yet".to_owned(), show(facts))
         }
-        Some(Obstacle::Loss(None)) if !service.follows(region) => {
+        None if !facts.has_data() => return None,
+        None | Some(Obstacle::Loss(None)) if !service.follows(region) => {
             (format!("{region} does not follow {}", facts.writer), show(facts))
         }
         Some(obstacle) => (service.describe(region, obstacle), show(facts)),
-        None if !facts.has_data() => return None,
-        None if !service.follows(region) => {
-            (format!("{region} does not follow {}", facts.writer), show(facts))
-        }
         None if !is_timed => {
             (format!("{} has not confirmed a lease that can run out", facts.writer), show(facts))
         }

@@ -260,8 +260,13 @@ fn start_copy(facts: &Facts<'_>, region: &str) -> Orders {
 
 fn follow(facts: &Facts<'_>, region: &str) -> Orders {
     let (service, side) = (&facts.service, facts.side(region));
-    // The start of a former writer may hang, and would hold up its rebuild.
-    let is_obsolete = |task: &Task| task.job == Job::Start && task.side == region && task.from == region;
+    // These may hang: the start of a former writer, and a copy whose source has gone away.
+    let is_obsolete = |task: &Task| match task.job {
+        _ if task.side != region => false,
+        Job::Start => task.from == region,
+        Job::Follow => task.began_ms < facts.side(facts.writer).restarted_ms,
+        _ => false,
+    };
     if let Some((run, _)) = service.record.tasks.iter().find(|(_, task)| is_obsolete(task)) {
         return when(facts.state.goes_on(run) && facts.is_sound(), Order::Cancel(run.clone()));
     }

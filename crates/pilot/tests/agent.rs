@@ -14,8 +14,10 @@ const LEASE_MS: u64 = 5000;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum Phase {
     Begun,
+    /// It waits for a host that has lost power, and only a kill ends it.
+    Hanging,
     /// `None`: it has not begun.
-    Ended(Option<Outcome>),
+    Ended(Option<Outcome>, Option<i32>),
 }
 
 #[derive(Clone)]
@@ -40,11 +42,17 @@ pub(crate) struct Agent {
     over: Vec<AttemptKey>,
 }
 
+impl Attempt {
+    fn has_ended(&self) -> bool {
+        matches!(self.phase, Phase::Ended(..))
+    }
+}
+
 impl Agent {
     /// Ends the attempts that `is_killed` selects, and forgets their results.
     pub(crate) fn kill_attempts(&mut self, is_killed: impl Fn(&Attempt) -> bool) {
         let killed = self.attempts.iter_mut().filter(|attempt| is_killed(attempt));
-        killed.for_each(|attempt| attempt.phase = Phase::Ended(Some(Outcome::Unknown)));
+        killed.for_each(|attempt| attempt.phase = Phase::Ended(Some(Outcome::Unknown), None));
     }
 }
 
@@ -71,12 +79,9 @@ impl World {
             let agent = &self.hosts[side].agent;
             if agent.attempts[index].phase == Phase::Begun && !agent.is_stalled {
                 let Attempt { verb, environment, .. } = agent.attempts[index].clone();
-                let outcome = if self.perform(side, &verb, &environment) {
-                    Outcome::Succeeded
-                } else {
-                    Outcome::Failed
-                };
-                self.hosts[side].agent.attempts[index].phase = Phase::Ended(Some(outcome));
+                let code = self.perform(side, &verb, &environment).err().unwrap_or(0);
+                let outcome = if code == 0 { Outcome::Succeeded } else { Outcome::Failed };
+                self.hosts[side].agent.attempts[index].phase = Phase::Ended(Some(outcome), Some(code));
             }
         }
         for effect in self.state.effects_for(&instance.agent, |_, _| !is_heard) {
@@ -108,16 +113,10 @@ impl World {
     }
 
     fn report(&mut self, side: usize, instance: &AgentInstance) {
-        let ended = self.hosts[side].agent.attempts.extract_if(.., |attempt| attempt.phase != Phase::Begun);
+        let ended = self.hosts[side].agent.attempts.extract_if(.., |attempt| attempt.has_ended());
         for Attempt { key, phase, .. } in Vec::from_iter(ended) {
-            let Phase::Ended(outcome) = phase else { continue };
-            let exit_code =
-                [Outcome::Succeeded, Outcome::Failed].iter().position(|one| Some(*one) == outcome);
-            let ending = AttemptResult {
-                outcome,
-                exit_code: exit_code.map(|code| code as i32),
-                ..AttemptResult::default()
-            };
+            let Phase::Ended(outcome, exit_code) = phase else { continue };
+            let ending = AttemptResult { outcome, exit_code, ..AttemptResult::default() };
             self.hosts[side].agent.over.push(key.clone());
             self.propose(Command::Report { instance: instance.clone(), key, ending });
         }
@@ -129,7 +128,7 @@ impl World {
         let is_known = agent.attempts.iter().any(|attempt| attempt.key == key);
         match effect {
             Effect::Stop { .. } if is_known => {
-                agent.kill_attempts(|attempt| attempt.key == key && attempt.phase == Phase::Begun)
+                agent.kill_attempts(|attempt| attempt.key == key && !attempt.has_ended())
             }
             Effect::Stop { .. } => {
                 self.propose(Command::Report {
@@ -146,7 +145,7 @@ impl World {
                 let variables = argv.iter().filter_map(|word| word.split_once('='));
                 environment.extend(variables.map(|(name, value)| (name.to_owned(), value.to_owned())));
                 let may_begin = self.propose(Command::Begin { instance: instance.clone(), key: key.clone() });
-                let phase = if may_begin { Phase::Begun } else { Phase::Ended(None) };
+                let phase = if may_begin { Phase::Begun } else { Phase::Ended(None, None) };
                 let attempt = Attempt {
                     key,
                     verb: argv[argv.len() - 1].clone(),

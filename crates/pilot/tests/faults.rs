@@ -4,6 +4,7 @@ use baton_engine::Command;
 use baton_engine::command::{Cause, Decision, MoveRequest};
 use baton_engine::managed::{Role, Wish};
 
+use crate::agent::Phase;
 use crate::server::Server;
 use crate::world::{REGIONS, World};
 
@@ -213,6 +214,9 @@ impl World {
     }
 
     fn power_off(&mut self, side: usize) {
+        let attempts = self.hosts[1 - side].agent.attempts.iter_mut();
+        let copies = attempts.filter(|attempt| attempt.verb == "follow" && attempt.phase == Phase::Begun);
+        copies.for_each(|attempt| attempt.phase = Phase::Hanging);
         let host = &mut self.hosts[side];
         host.server.stop();
         host.agent.kill_attempts(|_| true);

@@ -10,6 +10,7 @@ use baton_engine::managed::{Health, Order, Role, Status};
 use baton_engine::{Batch, Command, Stamp, State, invariants};
 use baton_lease::Leader;
 use baton_pilot::{Decision, Row};
+use baton_plan::managed::HAS_OWN_COMMITS;
 use baton_plan::stored::NEWEST;
 
 use crate::agent::Agent;
@@ -320,13 +321,13 @@ impl World {
         });
     }
 
-    /// Carries out a verb. False if it fails.
+    /// Carries out a verb. The error is its exit code.
     pub(crate) fn perform(
         &mut self,
         side: usize,
         verb: &str,
         environment: &BTreeMap<String, String>,
-    ) -> bool {
+    ) -> Result<(), i32> {
         let has = |name: &str, value: &str| environment.get(name).is_some_and(|own| own == value);
         self.note(|| format!("{verb} acts in {}", REGIONS[side]));
         self.judge_verb(side, verb);
@@ -340,9 +341,9 @@ impl World {
             "start-app" | "stop-app" => host.has_application = verb == "start-app",
             "route" => self.routed = Some(side),
             "stop" => server.stop(),
-            _ if server.hangs => return false,
+            _ if server.hangs => return Err(1),
             "start" if server.lineage.is_some() => server.runs = true,
-            "prepare" => return server.runs,
+            "prepare" if server.runs => {}
             "synchronize" if server.runs => server.waits = has("BATON_COMMITS", "synchronous"),
             "promote" if server.role(now_ms) == Role::Standby => {
                 (server.is_primary, server.has_source, server.streams, server.lineage) =
@@ -355,7 +356,7 @@ impl World {
                 };
                 let has_late_commits = server.log.iter().enumerate().any(is_late);
                 if has_late_commits && !discards_all {
-                    return false;
+                    return Err(HAS_OWN_COMMITS);
                 }
                 *server = Server {
                     runs: true,
@@ -367,9 +368,9 @@ impl World {
                 };
                 self.judge_discard(side, has_late_commits);
             }
-            _ => return false,
+            _ => return Err(1),
         }
-        true
+        Ok(())
     }
 
     /// The side that serves, if everything is as it should be.

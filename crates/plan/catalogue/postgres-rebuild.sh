@@ -4,17 +4,18 @@ data=${1%/} bin=$2 owner=$3 host=$4 port=$5 user=$6 tls=$7 scratch=$8 delete=$9 
 cd /
 umask 077
 export PGCONNECT_TIMEOUT=10
-primary=$(conninfo "$host" "$port")
+# Without keepalives, a copy would wait forever for a host that has lost power.
+primary="$(conninfo "$host" "$port")keepalives_idle=10 keepalives_interval=5 keepalives_count=4 "
 beside=$data
 [ -w "$(dirname "$data")" ] || beside=$scratch/baton$(printf %s "$data" | tr / -)
 # While `kept` exists, the data directory may be incomplete.
 kept=$beside.baton-rebuild saved=$beside.baton-log/$BATON_RUN
-to_discard='cancel this run, and start the rebuild yourself' to_delete='start a new run with --param delete=first'
+to_discard='cancel this run, and start the rebuild yourself' to_delete='start a new run with --param delete=first' has_commits=1
 # The driver of a managed service runs this script too.
-[ -z "${BATON_SERVICE-}" ] || to_discard="run: baton service discard $BATON_SERVICE $BATON_REGION" to_delete='give the service with: {delete: first}'
+[ -z "${BATON_SERVICE-}" ] || to_discard="run: baton service discard $BATON_SERVICE $BATON_REGION" to_delete='give the service with: {delete: first}' has_commits=77
 
 ask() { run_sql "$primary" "$@"; }
-fail() { echo "$1" >&2; exit 1; }
+fail() { echo "$1" >&2; exit "${2-1}"; }
 own_setting() { as sh -c "\"\$0\" -C \"\$1\" -D \"\$2\" $options" "$bin/postgres" "$1" "$data"; }
 require_own() { [ ! -L "$1" ] && as test -O "$1" || fail "$1 is no directory of the user $(as id -un); move it away"; }
 make_directory() {
@@ -263,14 +264,15 @@ wait_for_standbys_again() {
 
 # The failover has announced the loss of earlier commits. Later ones came past the fence, as through the Unix socket.
 require_no_late_commits() {
-  age=$(ask "SELECT extract(epoch FROM now() - modification)::int FROM pg_stat_file(:'a')" "$(printf 'pg_wal/%08X.history' "$timeline")") &&
-    [ -x "$bin/pg_waldump" ] || fail "cannot tell which writes a rebuild would discard; $to_discard"
+  age=$(ask "SELECT extract(epoch FROM now() - modification)::int FROM pg_stat_file(:'a')" "$(printf 'pg_wal/%08X.history' "$timeline")") ||
+    fail "$host:$port does not tell when it was promoted; remove the cause above, or $to_discard"
+  [ -x "$bin/pg_waldump" ] || fail "cannot tell which writes a rebuild would discard; $to_discard" "$has_commits"
   # Both times are whole seconds. A commit that changes the catalogue is usually that of an automatic ANALYZE.
   late=$(log_files | while read -r start name; do
     [ $((start + segment)) -le "$fork" ] || as env TZ=UTC "$bin/pg_waldump" -r Transaction "$data/pg_wal/$name" 2>/dev/null || :
   done | sed -En '/inval msgs/d; s/.*desc: COMMIT(_PREPARED [0-9]+:)? ([0-9: -]{19}).*/\2/p' |
     awk -v promoted="$(date -u -d "@$(($(date +%s) - age + 2))" '+%F %T')" '$0 > promoted' | wc -l)
-  [ "$late" = 0 ] || fail "$data has $late commits from after the promotion; to discard them, $to_discard"
+  [ "$late" = 0 ] || fail "$data has $late commits from after the promotion; to discard them, $to_discard" "$has_commits"
 }
 
 stop_and_save() {

@@ -60,17 +60,21 @@ case $state in
 esac
 [ ! -e "$data/promote" ] || { output role=starting; exit; }
 
-sql="SELECT pg_is_in_recovery(), system_identifier,
-  CASE WHEN pg_is_in_recovery() THEN greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) ELSE pg_current_wal_flush_lsn() END - '0/0',
-  (SELECT sender_host FROM pg_stat_wal_receiver WHERE status = 'streaming'),
-  CASE WHEN current_setting('synchronous_standby_names') = '' THEN
-      CASE WHEN :'a' = 'true' OR current_setting('baton.synchronous_standby_names', true) <> '' THEN 'alone' END
-    WHEN :'b' = 'true' AND (NOT EXISTS (SELECT FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum'))
+# Planning the views of statistics costs more than all the rest.
+sql="SELECT current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS waits,
+  CASE WHEN :'a' = 'true' OR current_setting('baton.synchronous_standby_names', true) <> '' THEN 'alone' ELSE '' END AS commits \\gset
+\\if :waits
+SELECT CASE WHEN :'b' = 'true' AND (NOT EXISTS (SELECT FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum'))
       OR EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query_start < now() - interval '3s') AND NOT EXISTS
         (SELECT FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum') AND reply_time > now() - interval '3s')) THEN 'blocked'
     WHEN current_setting('synchronous_commit') IN ('on', 'remote_apply') AND NOT EXISTS
         (SELECT FROM pg_db_role_setting, unnest(setconfig) setting WHERE setting ~* '^synchronous_commit=' AND setting !~* '=(on|true|yes|1|remote_apply)\$')
-      AND (SELECT count(*) FROM pg_stat_replication WHERE sync_state <> 'async') <= 1 AND '$BATON_PARAM_STANDBYS' = '' THEN 'synchronous' END
+      AND (SELECT count(*) FROM pg_stat_replication WHERE sync_state <> 'async') <= 1 AND '$BATON_PARAM_STANDBYS' = '' THEN 'synchronous'
+    ELSE '' END AS commits \\gset
+\\endif
+SELECT pg_is_in_recovery(), system_identifier,
+  CASE WHEN pg_is_in_recovery() THEN greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) ELSE pg_current_wal_flush_lsn() END - '0/0',
+  (SELECT sender_host FROM pg_stat_wal_receiver WHERE status = 'streaming'), :'commits'
   FROM pg_control_system()"
 ask() { run_sql "$1 connect_timeout=3" "$sql" "$BATON_PARAM_SYNCHRONOUS" "$BATON_PARAM_COMMIT_ALONE" 2>&1; }
 # A closed side resets TCP.

@@ -17,6 +17,8 @@ pub const TO: &str = "to";
 pub const DISCARD: &str = "discard";
 /// The parameter of `synchronize` that says whether commits wait for a copy.
 pub const COMMITS: &str = "commits";
+/// The exit code with which `follow` refuses to discard commits.
+pub const HAS_OWN_COMMITS: i32 = 77;
 
 const KEEPER_PORT: u16 = 7005;
 

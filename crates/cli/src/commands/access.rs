@@ -18,7 +18,7 @@ use crate::commands::cert::parse_identity_name;
 use crate::commands::flags::{ChangeArgs, ReadArgs};
 use crate::failure::{Exit, Failure};
 use crate::output::{self, Format};
-use crate::render::{AccessChanged, Invited};
+use crate::render::{Changed, Invited};
 
 /// Subcommands of `baton access`.
 #[derive(Debug, Subcommand)]
@@ -152,7 +152,7 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
             let settled = client.change_access(&AccessChange::Provider(provider.clone()), &origin).await?;
             if provider.is_none() {
                 let cluster = ChangeResult { name: "the cluster".to_owned(), ..settled };
-                let changed = AccessChanged::of(cluster, "has no identity provider".to_owned());
+                let changed = Changed::of(cluster, "has no identity provider".to_owned());
                 return output::print(&changed, output);
             }
             // An invitation without a secret leads to a login at the provider. The name is only a placeholder.
@@ -163,7 +163,7 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
         Command::Account { id, person, change: ChangeArgs { request, connection, output } } => {
             let change = AccessChange::Assign { account: id.clone(), name: format!("person/{person}") };
             let settled = connection.client()?.change_access(&change, &request.origin()?).await?;
-            output::print(&AccessChanged::of(settled, format!("has the account {id}")), output)
+            output::print(&Changed::of(settled, format!("has the account {id}")), output)
         }
         Command::Invite { who, role, plans, ttl, change } => {
             let ChangeArgs { request, connection, output } = change;
@@ -199,7 +199,7 @@ impl GrantArgs {
         let text = format!("{has} the role {role} for {}", if plans == "*" { "all plans" } else { &plans });
         let (change, origin) = (change(Grant { to: who.name(), role, plans }), request.origin()?);
         let settled = connection.client()?.change_access(&change, &origin).await?;
-        output::print(&AccessChanged::of(settled, text), output)
+        output::print(&Changed::of(settled, text), output)
     }
 }
 

@@ -19,7 +19,7 @@ use crate::commands::flags::ChangeArgs;
 use crate::failure::{Exit, Failure};
 use crate::local::certs::Certs;
 use crate::output::{self, Data, Output, stderr};
-use crate::render::AccessChanged;
+use crate::render::Changed;
 
 /// Subcommands of `baton cert`.
 #[derive(Debug, Subcommand)]
@@ -140,7 +140,7 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
             let origin = request.origin()?;
             let revoked = connection.client()?.change_access(&AccessChange::Revoke { name }, &origin).await?;
             let text = "can no longer use its current certificates; a new invitation gives it access again";
-            output::print(&AccessChanged::of(revoked, text.to_owned()), output)
+            output::print(&Changed::of(revoked, text.to_owned()), output)
         }
     }
 }

@@ -8,7 +8,7 @@ use super::automation::{self, NameArgs, RegisterArgs, ShowArgs};
 use crate::commands::flags::{ChangeArgs, ReadArgs, parse_non_blank};
 use crate::failure::{Exit, Failure};
 use crate::output::{self, stderr};
-use crate::render::{AccessChanged, ServiceSet, limit_warning};
+use crate::render::{Changed, ServiceSet, limit_warning};
 
 const KIND: &str = "service";
 
@@ -110,18 +110,18 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
             let (client, origin) = (change.connection.client()?, change.request.origin()?);
             let result = client.pause_service(&name, &reason.unwrap_or_default(), &origin).await?;
             let text = format!("is paused, and does not fail over until `baton service resume {name}`");
-            output::print(&AccessChanged::of(result, text), change.output)
+            output::print(&Changed::of(result, text), change.output)
         }
         Command::Resume(PauseArgs { name, reason, change }) => {
             let (client, origin) = (change.connection.client()?, change.request.origin()?);
             let result = client.resume_service(&name, &reason.unwrap_or_default(), &origin).await?;
-            output::print(&AccessChanged::of(result, "is not paused".to_owned()), change.output)
+            output::print(&Changed::of(result, "is not paused".to_owned()), change.output)
         }
         Command::Discard(DiscardArgs { name, region, reason, change }) => {
             let (client, origin) = (change.connection.client()?, change.request.origin()?);
             let result = client.discard_commits(&name, &region, &reason, &origin).await?;
             let text = format!("may discard its own commits in {}", region.trim().to_lowercase());
-            output::print(&AccessChanged::of(result, text), change.output)
+            output::print(&Changed::of(result, text), change.output)
         }
         Command::Set(arguments) => set(arguments).await,
         Command::Delete(arguments) => automation::change(KIND, "delete", arguments).await,

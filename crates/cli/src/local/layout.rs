@@ -90,7 +90,7 @@ impl Layout {
         listen: &str,
     ) -> Result<Member, baton_identity::Error> {
         let LocalSide { service, region, address } = side;
-        let (name, servers) = (format!("{region}-{service}"), servers.join(","));
+        let (name, servers) = (side.keeper_name(), servers.join(","));
         if let Some(dir) = self.certs().filter(|dir| !is_valid(&Folder::at(dir.join(&name)))) {
             Certs { dir: &dir, cluster: "dev".to_owned(), servers: servers.clone() }.agent(region, &name)?;
         }
@@ -100,7 +100,7 @@ impl Layout {
 
     /// Whether this cluster has ever started the keeper of a side.
     pub(crate) fn has_kept(&self, side: &LocalSide) -> bool {
-        self.dir.join("keepers").join(format!("{}-{}", side.region, side.service)).exists()
+        self.dir.join("keepers").join(side.keeper_name()).exists()
     }
 
     /// The folder with everybody's certificates.

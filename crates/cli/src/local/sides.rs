@@ -13,6 +13,12 @@ pub(crate) struct LocalSide {
     pub(crate) address: String,
 }
 
+impl LocalSide {
+    pub(super) fn keeper_name(&self) -> String {
+        format!("{}-{}", self.region, self.service)
+    }
+}
+
 /// The sides of a service with data whose hosts are loopback addresses.
 pub(super) fn local_sides(service: &Service) -> Vec<LocalSide> {
     let local = |side: &ServiceSide| {

@@ -1,6 +1,6 @@
 //! Formats roles, invitations and the audit log.
 
-use baton_client::view::{Access, Audit, ChangeResult};
+use baton_client::view::{Access, Audit};
 use serde::Serialize;
 
 use super::{Cell, Table};
@@ -29,32 +29,6 @@ impl Data for Access {
 
     fn names(&self) -> Vec<String> {
         self.grants.iter().map(|grant| grant.to.clone()).collect()
-    }
-}
-
-/// The result of a change of access.
-#[derive(Debug, Serialize)]
-pub(crate) struct AccessChanged {
-    /// Whom it concerns.
-    name: String,
-    /// What has changed, as in `has the role operator`.
-    change: String,
-    revision: u64,
-}
-
-impl AccessChanged {
-    pub(crate) fn of(settled: ChangeResult, change: String) -> Self {
-        Self { name: settled.name, change, revision: settled.revision }
-    }
-}
-
-impl Data for AccessChanged {
-    fn table(&self) -> String {
-        format!("{} {}\n", self.name, self.change)
-    }
-
-    fn names(&self) -> Vec<String> {
-        vec![self.name.clone()]
     }
 }
 

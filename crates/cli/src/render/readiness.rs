@@ -124,8 +124,13 @@ fn listed(names: &[&str]) -> String {
 }
 
 pub(super) fn finding(subject: &str, problem: &ReadinessProblem, is_warning: bool) -> String {
+    format!("{}  next: {}\n", statement(subject, problem, is_warning), printable(&problem.next))
+}
+
+/// A finding without the command that continues.
+pub(super) fn statement(subject: &str, problem: &ReadinessProblem, is_warning: bool) -> String {
     let label = if is_warning { "warning".yellow().to_string() } else { "problem".red().to_string() };
-    format!("{label}: {subject}{}\n  next: {}\n", printable(&problem.summary()), printable(&problem.next))
+    format!("{label}: {subject}{}\n", printable(&problem.summary()))
 }
 
 /// A duration as `1:10` or `2:01:10`, rounded up to seconds.

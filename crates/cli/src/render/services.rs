@@ -6,7 +6,7 @@ use baton_client::view::{Service, ServiceDetails, ServiceLimits, ServiceList, Se
 use owo_colors::Style;
 use serde::Serialize;
 
-use super::readiness::{finding, row};
+use super::readiness::{finding, row, statement};
 use super::{Cell, Table, or_dash, printable};
 use crate::output::Data;
 
@@ -65,9 +65,11 @@ impl Data for ServiceDetails {
         for problem in service.if_lost.values().flat_map(|recovery| &recovery.problems) {
             problems.extend((!problems.contains(&problem)).then_some(problem));
         }
-        let this_command = format!("  next: baton service show {}\n", service.name);
-        let problems =
-            problems.into_iter().map(|problem| finding("", problem, false).replace(&this_command, ""));
+        let this_command = format!("baton service show {}", service.name);
+        let problems = problems.into_iter().map(|problem| match problem.next == this_command {
+            true => statement("", problem, false),
+            false => finding("", problem, false),
+        });
         join_paragraphs([
             head,
             render_sides(service),

@@ -72,6 +72,9 @@ impl ManagedState {
         if !was_current || side.failure.is_some() || !side.status.as_ref().is_some_and(is_same) {
             side.since_ms = now.time_ms;
         }
+        if side.status.as_ref().is_some_and(|old| old.role != status.role) {
+            side.restarted_ms = now.time_ms;
+        }
         let has_written = status.position > self.history.newest();
         side.idle = (status.role != Role::Primary)
             .then(|| side.idle.filter(|_| was_heard && !has_written).unwrap_or(now));
@@ -168,6 +171,16 @@ impl ManagedState {
         if let Some(side) = self.sides.get_mut(region) {
             side.changed_ms = now_ms;
         }
+    }
+
+    pub(crate) fn note_boot(&mut self, region: &str, now_ms: u64) {
+        self.sides.get_mut(region).into_iter().for_each(|side| side.restarted_ms = now_ms);
+        self.end_attempts(|own, _| own == region, false, now_ms);
+    }
+
+    /// Notes that `follow` has found commits that it may not discard.
+    pub(crate) fn note_own_commits(&mut self, region: &str) {
+        self.sides.get_mut(region).into_iter().for_each(|side| side.standing = Standing::Diverged);
     }
 
     /// Notes that an attempt may act from now on.

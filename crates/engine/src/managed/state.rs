@@ -65,6 +65,8 @@ pub struct SideState {
     pub status: Option<Status>,
     /// Since when the answers have had this role, and the same `follows`.
     pub since_ms: u64,
+    /// When its host was last seen to boot, or its server to take another role.
+    pub restarted_ms: u64,
     /// When `status` was last asked, and when it answered or failed.
     pub asked_ms: u64,
     /// See `asked_ms`.
@@ -99,7 +101,7 @@ pub enum Standing {
     Copy,
     /// It may have commits that the writer lacks, so only `follow` makes it a copy.
     Former,
-    /// Clients may have written to it without the permit, so `follow` needs a person.
+    /// Clients may have written to it without the permit, or `follow` has found such commits, so it needs a person.
     Diverged,
 }
 

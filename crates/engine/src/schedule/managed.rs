@@ -1,7 +1,7 @@
 //! Keeps the record of a managed service in step with its runs.
 
 use baton_plan::duration::format;
-use baton_plan::managed::Verb;
+use baton_plan::managed::{HAS_OWN_COMMITS, Job, Verb};
 use baton_plan::plan::StepIndex;
 
 use crate::data::state::Promotion;
@@ -121,6 +121,8 @@ impl Transition<'_> {
         let attempt = failed.and_then(|index| self.run.steps[index].attempt());
         let has_refused = failed.and_then(|index| self.verb(index)) == Some(Verb::Promote)
             && attempt.is_none_or(|attempt| attempt.outcome == Some(Outcome::Failed) && !attempt.cut_short);
+        let has_own_commits = task.job == Job::Follow
+            && attempt.is_some_and(|attempt| attempt.exit_code == Some(HAS_OWN_COMMITS));
         let printed = attempt.map_or("", |attempt| {
             if attempt.stderr.trim().is_empty() { &attempt.stdout } else { &attempt.stderr }
         });
@@ -133,6 +135,9 @@ impl Transition<'_> {
         });
         let failure = (status != RunStatus::Succeeded)
             .then(|| Vec::from_iter(self.run.reason.clone().into_iter().chain(lines)).join("; "));
+        if has_own_commits {
+            self.change_managed(&name, |record| record.note_own_commits(&task.side));
+        }
         if let Some(loss_ms) =
             task.loss_ms.filter(|loss_ms| !has_refused && (task.from != task.side || *loss_ms != Some(0)))
         {

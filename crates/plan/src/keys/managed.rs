@@ -46,7 +46,7 @@ pub(crate) static COMMANDS: Object = Object {
         key(
             "follow",
             ACTION,
-            "It makes the side a copy of `$BATON_PRIMARY_HOST` from any state. A service with data needs it.",
+            "It makes the side a copy of `$BATON_PRIMARY_HOST` from any state, or exits with 77 to keep commits of its own. A service with data needs it.",
         ),
         key(
             "prepare",

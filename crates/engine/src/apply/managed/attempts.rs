@@ -37,7 +37,9 @@ impl State {
         for name in Vec::from_iter(sides) {
             self.services.change_managed(at, &name, None, |record| {
                 record.note_change(&join.region, at.stamp.time_ms);
-                record.end_attempts(|region, _| is_new && region == join.region, false, at.stamp.time_ms);
+                if is_new {
+                    record.note_boot(&join.region, at.stamp.time_ms);
+                }
             });
         }
     }

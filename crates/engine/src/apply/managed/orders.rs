@@ -97,7 +97,7 @@ impl State {
             Order::Report(report) => self.report_health(at, name, report),
             Order::Close(region) => self.services.change_lease(at, (name, region), Lease::revoke),
             Order::Cancel(run) if service.record.tasks.contains_key(run) => {
-                self.cancel_unasked(at, run, false, "another side has become the primary");
+                self.cancel_unasked(at, run, false, "its primary has changed or restarted");
             }
             Order::Adopt(region) if may_adopt(&service, region) => {
                 self.services.change_managed(at, name, Some("its status"), |record| {
