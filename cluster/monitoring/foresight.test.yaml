@@ -26,6 +26,9 @@ tests:
       - {series: 'pg_replication_lag_seconds{instance="both"}', values: 0+3x60}
       - {series: 'pg_replication_lag_seconds{instance="trend"}', values: 0+0x29 0+4x30}
       - {series: 'pg_replication_lag_seconds{instance="level"}', values: 200+0x60}
+      - {series: 'baton_canary_latency_seconds{service="both"}', values: 0.05+0x44 0.1+0.05x15}
+      - {series: 'baton_canary_latency_seconds{service="trend"}', values: 0.001+0x44 0.01+0.01x15}
+      - {series: 'baton_canary_latency_seconds{service="level"}', values: 0.5+0x60}
     promql_expr_test:
       - expr: &firing sum without (alertstate) (ALERTS{alertstate="firing"})
         eval_time: 1h
@@ -34,6 +37,7 @@ tests:
           - {labels: '{alertname="DiskRunsOut", instance="both"}', value: 1}
           - {labels: '{alertname="ConnectionsRunOut", instance="both"}', value: 1}
           - {labels: '{alertname="ReplicaFallsBehind", instance="both"}', value: 1}
+          - {labels: '{alertname="CanaryGetsSlower", service="both"}', value: 1}
   - name: traffic must differ from both earlier weeks
     interval: 15m
     input_series:

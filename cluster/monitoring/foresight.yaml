@@ -1,5 +1,5 @@
 # Prometheus rules that warn before a failure. Score them on your own data before a trigger acts on them: see ../predictions.md.
-# The first four need a trend and a level, because a trend alone also fires for a nightly job.
+# The first five need a trend and a level, because a trend alone also fires for a nightly job.
 groups:
   - name: foresight
     interval: 1m
@@ -33,6 +33,14 @@ groups:
           and pg_replication_lag_seconds > 150
         for: 5m
         annotations: {summary: "{{ $labels.instance }} will be five minutes behind within an hour"}
+      # From Baton's leader. `region` is the side that serves, so a trigger can leave it. The median ignores single slow requests.
+      - alert: CanaryGetsSlower
+        expr: |
+          max by (service, region, from) (quantile_over_time(0.5, baton_canary_latency_seconds[5m]))
+            > 3 * max by (service, region, from) (quantile_over_time(0.5, baton_canary_latency_seconds[1h] offset 15m))
+          and max by (service, region, from) (quantile_over_time(0.5, baton_canary_latency_seconds[5m])) > 0.25
+        for: 5m
+        annotations: {summary: "{{ $labels.service }} in {{ $labels.region }} answers {{ $labels.from }} three times slower than before"}
       # The last two need counters of your own. This one compares with two weeks, so that a holiday causes no alert a week later.
       - alert: TrafficIsUnusual
         expr: |

@@ -7,8 +7,8 @@ import time
 from collections.abc import Callable
 
 from failovers.pair import DISK_SIZE, OTHER, Moment, Pair
-from lab.system import attempt, holds_within, run, send
-from lab.world import ADDRESS, inside, mount_disk
+from lab.system import attempt, holds_within, send
+from lab.world import ADDRESS, mount_disk
 
 
 class Stage:
@@ -101,11 +101,13 @@ class Stage:
         self.pair.databases[side].control(verb, check=False)
 
     def firewall(self, side: str) -> None:
-        rule = f"ip saddr {ADDRESS['outside']} tcp dport 5432 drop"
-        run(*inside(side), "nft", f"table ip story {{ chain input {{ type filter hook input priority 0; {rule}; }}; }}")
+        self.world.block(side, 5432, f"ip saddr {ADDRESS['outside']}")
+
+    def block(self, side: str) -> None:
+        self.world.block(side, 5432)
 
     def unblock(self, side: str) -> None:
-        attempt(*inside(side), "nft", "delete table ip story")
+        self.world.unblock(side)
 
     def fill(self, side: str) -> None:
         server = self.pair.databases[side]

@@ -17,7 +17,7 @@ GRAMMAR = {
         ["off", "on", "cut", "heal", "shutdown", "kill_leader", "start_leader"],
         ("(east|west|north)( east| west| north)*", "it takes one or more of east, west and north, each once"),
     ),
-    **dict.fromkeys(["on_slowly", "fail_over", "crash", "supervisor", "firewall", "unblock", "fill", "enlarge"], (SIDE, "it takes east or west")),
+    **dict.fromkeys(["on_slowly", "fail_over", "crash", "supervisor", "firewall", "block", "unblock", "fill", "enlarge"], (SIDE, "it takes east or west")),
     "signal": (f"{SIDE} (STOP|CONT|TERM|INT|QUIT|KILL)", "it takes east or west, and then STOP, CONT, TERM, INT, QUIT or KILL"),
     "pg_ctl": (f"{SIDE} (start|stop|restart|promote)", "it takes east or west, and then start, stop, restart or promote"),
     **dict.fromkeys(["move", "idle", "busy"], ("", "it takes no further word")),

@@ -25,7 +25,7 @@ class Haproxy:
 
     def __init__(self, world: World, region: str, config: str, role: str = "haproxy") -> None:
         self.socket: Path = ROOT / f"{role}-{region}.sock"
-        file = write_file(f"{role}-{region}.cfg", f"global\n maxconn 500\n stats socket {self.socket} level admin\n{HAPROXY_DEFAULTS}{config}\n")
+        file = write_file(f"{role}-{region}.cfg", f"global\n maxconn 3000\n stats socket {self.socket} level admin\n{HAPROXY_DEFAULTS}{config}\n")
         self.master = world.spawn(role, region, "haproxy", "-W", "-db", "-f", file)
         wait_for(f"{role} in {region}", lambda: self.tell("show info"))
 

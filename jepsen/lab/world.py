@@ -138,6 +138,13 @@ class World:
             rules.append(f"add rule ip router cuts {' '.join(links)} drop")
         run("nft", "; ".join(rules))
 
+    def block(self, region: str, port: int, sources: str = "iif eth0") -> None:
+        """The region's own firewall drops the packets to a port. By default, those of all other hosts."""
+        run(*inside(region), "nft", f"table ip blocked {{ chain input {{ type filter hook input priority 0; {sources} tcp dport {port} drop; }}; }}")
+
+    def unblock(self, region: str) -> None:
+        run(*inside(region), "nft", "delete table ip blocked", check=False)
+
     def reload_firewall(self, region: str) -> None:
         run(*inside(region), "nft", "flush ruleset")
 

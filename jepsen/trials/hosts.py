@@ -20,6 +20,64 @@ def set_up(world: World) -> list[Host]:
 group = Group("hosts", NEEDS, set_up, room=room_for_hosts)
 
 
+def place_order(client: Host, orders: list[str], item: str) -> None:
+    both = f"host={ADDRESS['east']},{ADDRESS['west']} user=postgres password={PASSWORD} connect_timeout=3 target_session_attrs=read-write"
+    orders.append(item)
+    stored = client.do(f"psql -XAtq '{both}' -c \"INSERT INTO orders VALUES ('{item}')\" -c 'TABLE orders'")
+    assert stored.splitlines() == orders, stored
+    print(f"the client writes {item}")
+
+
+@group.trial()
+def managed(hosts: list[Host]) -> None:
+    """Follows `cluster/managed.md`. The file names neither the programs nor the data directories."""
+    east, west, north = hosts
+    admin, orders = Administrator(north), list[str]()
+
+    def await_primary(primary: Host, item: str) -> None:
+        def is_whole() -> bool:
+            shown = admin.ask("service show shop")
+            is_served = [one["side"] for one in shown["canary"] if not one["failure"]] == [primary.name] * 2
+            return is_served and shown["health"] == "serving"
+
+        wait_for(f"a primary in {primary.name}", is_whole)
+        place_order(north, orders, item)
+        for host in (east, west):
+            assert host.do(f"systemctl show -p MainPID --value {UNIT}") == host.do(f"head -n 1 {DATA}/postmaster.pid"), host.name
+
+    north.do("systemctl stop postgresql")
+    admin.start_cluster(*hosts)
+    for host in (east, west):
+        host.write("/etc/systemd/system/baton-agent.service.d/root.conf", "[Service]\nUser=root\nGroup=root\n")
+        host.do("systemctl daemon-reload")
+    for host in hosts:
+        admin.start_agent(host)
+    start_postgres(east, west)
+    sides = ", ".join(f"{{region: {host.name}, agent: {host.name}-1, host: {host.address}}}" for host in (east, west))
+    spec = f"{{uses: postgres, with: {{password: 'env:DB_PASSWORD'}}, sides: [{sides}], failover: automatic}}"
+    north.write("/root/shop.yaml", f"{{apiVersion: baton/v1, kind: Service, metadata: {{name: shop}}, spec: {spec}}}")
+    admin.baton("apply shop.yaml")
+    for host in (east, west):
+        admin.start_keeper(host, "--protect shop=5432")
+    await_primary(east, "at first")
+    for host in (east, west):
+        require_keeper(host, UNIT, "shop")
+    wait_for("ready", lambda: admin.baton("ready --strict"))
+
+    east.do("pkill -STOP -x postgres")
+    await_primary(west, "after the primary has hung")
+    west.world.power_off("west")
+    wait_for("the old agent is silent", lambda: any(agent["status"] != "live" for agent in admin.ask("cluster status")["agents"]))
+    wait_for("the failover", lambda: admin.baton("run wait shop-move-2"))
+    west.boot()
+    await_primary(east, "after a power cut")
+    west.do(f"systemctl stop {UNIT}; rm -r {DATA}")
+    wait_for("the new copy", lambda: west.do(f"cat {DATA}/postmaster.pid"))
+    await_primary(east, "with a new disk in west")
+    admin.baton("service move shop --to west --wait")
+    await_primary(west, "after a move")
+
+
 @group.trial()
 def manual(hosts: list[Host]) -> None:
     east, west, north = hosts
@@ -27,11 +85,7 @@ def manual(hosts: list[Host]) -> None:
     baton = admin.baton
 
     def order(item: str) -> None:
-        both = f"host={ADDRESS['east']},{ADDRESS['west']} user=postgres password={PASSWORD} connect_timeout=3 target_session_attrs=read-write"
-        orders.append(item)
-        stored = north.do(f"psql -XAtq '{both}' -c \"INSERT INTO orders VALUES ('{item}')\" -c 'TABLE orders'")
-        assert stored.splitlines() == orders, stored
-        print(f"the client writes {item}")
+        place_order(north, orders, item)
 
     def start(words: str) -> None:
         baton(f"run start {words} --wait")

@@ -11,7 +11,7 @@ from lab.client import TABLE, Client, any_of
 from lab.cluster import Cluster, find_processes
 from lab.postgres import NEEDS, Postgres, kit_values, make_folder, managed_spec
 from lab.system import Json, run, wait_for
-from lab.world import ROOT, World, inside
+from lab.world import ROOT, World, frozen, inside, mount_disk
 from trials.trial import Group, Suite
 
 PROJECT = Path(__file__).parents[2]
@@ -23,10 +23,10 @@ PAGES = ROOT / "pages"
 class Shop:
     """A primary in east, and keepers for both sides."""
 
-    def __init__(self, world: World, settings: str = "") -> None:
+    def __init__(self, world: World, settings: str = "", disk_size: str | None = None) -> None:
         self.world, self.cluster = world, Cluster(world, "regional")
         make_folder(ARCHIVE)
-        self.east = self.primary = Postgres("east").create("unix_socket_directories='@postgres'\n" + settings)
+        self.east = self.primary = Postgres("east", folder=mount_disk(ROOT / "disk", disk_size) if disk_size else ROOT).create("unix_socket_directories='@postgres'\n" + settings)
         # An empty side must not keep the primary's port.
         self.west = self.standby = Postgres("west", 5433)
         self.east.sql(TABLE)
@@ -66,6 +66,9 @@ class Shop:
         self.world.power_off(region)
         self.swap()
         wait_for("the failover", lambda: self.client.side() == self.primary.region)
+        self.boot(region)
+
+    def boot(self, region: str) -> None:
         self.world.power_on(region)
         for role in ("coordinator", "keeper", "agent"):
             self.world.spawn(role, region)
@@ -114,6 +117,21 @@ def leader_killed_between_verbs(shop: Shop) -> None:
         shop.swap()
         shop.await_whole()
         assert int(shop.primary.sql("SELECT pg_walfile_name(pg_current_wal_lsn())")[:8], 16) == timeline
+
+
+@group.trial()
+def source_lost_during_a_copy(shop: Shop) -> None:
+    """The copy waits for a checkpoint when the primary's host loses power. West has half of a data directory by then."""
+    shop.manage()
+    with frozen(shop.east.process("checkpointer")):
+        shop.cluster.baton("service", "pause", "shop")
+        shop.west.stop()
+        make_folder(Path(f"{shop.west.data}.baton-rebuild"))
+        shop.cluster.baton("service", "resume", "shop")
+        wait_for("the copy", lambda: shop.east.sql("SELECT 1 FROM pg_stat_progress_basebackup"))
+        shop.world.power_off("east")
+    wait_for("an outage", lambda: shop.show()["health"] == "down")
+    shop.boot("east")
 
 
 @group.trial(REWINDS)

@@ -18,6 +18,7 @@ use tokio::time::{Instant, sleep};
 use tracing::{Span, debug_span};
 
 use crate::attempt::{Key, Outcome, Report};
+use crate::canary::Canaries;
 use crate::config::Config;
 use crate::data_dir::DataDir;
 use crate::journal::{Fact, Journal};
@@ -87,6 +88,7 @@ async fn run_locally(
     let settings = Settings { agent: name, home: path.clone(), boot: boot.clone(), supervisor };
     let launcher = Launcher::new(settings, events.clone())?;
     let queries = Queries::new(&path, launcher.clone());
+    let canaries = Canaries::start(queries.with_own_limit()).context("cannot start a thread for canaries")?;
     let platform = move |notifier| {
         Arc::new(LocalPlatform { home: path, boot, journal, launcher, queries, notifier })
             as Arc<dyn Platform>
@@ -100,7 +102,8 @@ async fn run_locally(
         }
     };
     let ending = (shutdown, drain_timeout);
-    let ended = run_with((events, inbox), config, recovered, platform, connect, ending).await;
+    let ended =
+        run_with((events, inbox), config, recovered, platform, (connect, Some(canaries)), ending).await;
     if let Some(renewing) = renewing {
         renewing.abort();
     }
@@ -119,7 +122,7 @@ pub async fn run_on(
     shutdown: impl Future<Output = ()>,
 ) -> anyhow::Result<()> {
     let ending = (shutdown, Duration::ZERO);
-    run_with(mpsc::unbounded_channel(), config, recovered, platform, connect, ending).await
+    run_with(mpsc::unbounded_channel(), config, recovered, platform, (connect, None), ending).await
 }
 
 type Events = (mpsc::UnboundedSender<Event>, mpsc::UnboundedReceiver<Event>);
@@ -129,7 +132,7 @@ async fn run_with(
     config: Config,
     recovered: Recovered,
     platform: impl FnOnce(Notifier) -> Arc<dyn Platform>,
-    connect: Arc<dyn Connect>,
+    (connect, canaries): (Arc<dyn Connect>, Option<Canaries>),
     ending: (impl Future<Output = ()>, Duration),
 ) -> anyhow::Result<()> {
     let Recovered { incarnation, facts, place, boot } = recovered;
@@ -170,6 +173,7 @@ async fn run_with(
         connect,
         drain: Arc::clone(&drain),
         routes,
+        canaries,
     };
     let reporting = BTreeMap::new();
     let agent = Agent { ledger, platform, up, held, newest_token, leased_until_ns, reporting };

@@ -20,6 +20,7 @@ use crate::attempt::{Assignment, Key, Outcome, Report};
 use crate::attempt_dir::AttemptDir;
 use crate::ledger::{AttemptFiles, Event};
 use crate::orphans;
+use crate::os::open_files;
 use crate::os::process::Process;
 
 /// Pause before a failed operation is repeated.
@@ -131,6 +132,11 @@ impl Launcher {
         if let Err(error) = attempt.create().and_then(|()| attempt.write_stop(reason)) {
             tracing::error!(token, %error, "the reason for stopping the attempt could not be saved");
         }
+        self.signal_end(&attempt);
+    }
+
+    /// Makes a supervisor look for its `stop` file.
+    pub(crate) fn signal_end(&self, attempt: &AttemptDir) {
         // Without an identity, the supervisor has not looked for the `stop` file yet, and will. With an exit record, it
         // may be reading a daemon's output, and must continue.
         if let Some(identity) = attempt.identity().filter(|_| attempt.exit().is_none())
@@ -164,6 +170,7 @@ impl Launcher {
             .env("BATON_AGENT", agent)
             .env("BATON_AGENT_HOME", home)
             .env("BATON_TOKEN", assignment.key.token.to_string())
+            .envs(open_files::first_limit().map(|limit| (open_files::VARIABLE, limit.to_string())))
             .env_remove("NOTIFY_SOCKET")
             .stdin(attempt.assign(assignment)?)
             .stdout(Stdio::null())

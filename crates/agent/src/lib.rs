@@ -18,6 +18,7 @@
 //! | Which leader does the agent talk to, and until when may it start steps? | `session`, `lease` |
 //! | How often is the lease renewed, and when does a leader count as gone? | `session/pace` |
 //! | How does an action run outside of any run, such as a check of readiness? | `query` |
+//! | When is a canary sent? Which of its writes are missing? Which failures are refusals? | `canary`; `canary/trace`; `actions/canary` |
 //! | Where are secrets read and masked? | `secret` |
 //! | What did the steps of leader drills leave here? | `drill_marks` |
 //! | Which metrics and health checks does the agent have? | `observe` |
@@ -32,6 +33,7 @@ mod agent;
 #[doc(hidden)]
 pub mod attempt;
 mod attempt_dir;
+mod canary;
 mod config;
 mod data_dir;
 mod drill_marks;

@@ -198,6 +198,6 @@ impl Platform for LocalPlatform {
     }
 
     fn query(&self, query: Assignment, answer: Box<dyn FnOnce(Report) + Send>) {
-        self.queries.start(&self.home, query, answer);
+        self.queries.start(query, answer);
     }
 }

@@ -3,11 +3,11 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread;
 
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, oneshot};
 
 use crate::attempt::{Action, Assignment, Key, Outcome, QUERY_TOKEN, Report};
 use crate::attempt_dir::AttemptDir;
@@ -25,6 +25,7 @@ const MAX_MESSAGE_CHARS: usize = 300;
 
 /// Runs the queries of an agent.
 pub(crate) struct Queries {
+    folder: PathBuf,
     launcher: Launcher,
     permits: Arc<Semaphore>,
 }
@@ -32,16 +33,49 @@ pub(crate) struct Queries {
 impl Queries {
     /// Removes the files of an earlier agent in `home`. A supervisor that is still running ends at its timeout.
     pub(crate) fn new(home: &Path, launcher: Launcher) -> Queries {
-        let _ = fs::remove_dir_all(home.join(DIRECTORY));
-        Queries { launcher, permits: Arc::new(Semaphore::new(MAX_RUNNING)) }
+        let folder = home.join(DIRECTORY);
+        let _ = fs::remove_dir_all(&folder);
+        Queries { folder, launcher, permits: Arc::new(Semaphore::new(MAX_RUNNING)) }
+    }
+
+    /// The same with a limit of its own, so that neither holds up the other.
+    pub(crate) fn with_own_limit(&self) -> Queries {
+        let permits = Arc::new(Semaphore::new(MAX_RUNNING));
+        Queries { folder: self.folder.clone(), launcher: self.launcher.clone(), permits }
     }
 
     /// Runs a query on a thread of its own. If there is no thread, the leader gets no answer.
-    pub(crate) fn start(&self, home: &Path, query: Assignment, answer: Box<dyn FnOnce(Report) + Send>) {
+    pub(crate) fn start(&self, query: Assignment, answer: Box<dyn FnOnce(Report) + Send>) {
+        self.start_in(self.new_directory(), query, answer);
+    }
+
+    /// Runs a query, and ends its process if the future is dropped before.
+    pub(crate) async fn run(&self, query: Assignment) -> Report {
+        struct Stop<'a>(&'a Launcher, AttemptDir);
+        impl Drop for Stop<'_> {
+            fn drop(&mut self) {
+                // The directory of a query that has ended is gone.
+                if self.1.write_stop("its answer is no longer needed").is_ok() {
+                    self.0.signal_end(&self.1);
+                }
+            }
+        }
+        let (stop, key, (sender, answer)) =
+            (Stop(&self.launcher, self.new_directory()), query.key.clone(), oneshot::channel());
+        self.start_in(stop.1.clone(), query, Box::new(move |report| _ = sender.send(report)));
+        answer
+            .await
+            .unwrap_or_else(|_| Report::bare(key, Outcome::NotStarted, "the agent cannot start a thread"))
+    }
+
+    fn new_directory(&self) -> AttemptDir {
+        AttemptDir::at(&self.folder.join(fastrand::u64(..).to_string()))
+    }
+
+    fn start_in(&self, directory: AttemptDir, query: Assignment, answer: Box<dyn FnOnce(Report) + Send>) {
         let Ok(permit) = Arc::clone(&self.permits).try_acquire_owned() else {
             return answer(Report::bare(query.key, Outcome::NotStarted, "too many checks are running"));
         };
-        let directory = AttemptDir::at(&home.join(DIRECTORY).join(fastrand::u64(..).to_string()));
         let launcher = self.launcher.clone();
         let task = move || {
             let report = run(&launcher, &directory, query);
@@ -86,5 +120,10 @@ pub(crate) fn failure_message(report: &Report) -> String {
         (Some(_), Some(line)) => line,
         _ => &report.reason,
     };
+    one_line(message)
+}
+
+/// A message for the leader.
+pub(crate) fn one_line(message: &str) -> String {
     message.chars().filter(|letter| !letter.is_control()).take(MAX_MESSAGE_CHARS).collect()
 }

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use baton_api::{FindDrillMarks, FromAgent, ReadOutput, Renewed, ToAgent};
+use baton_api::{CanaryReports, FindDrillMarks, FromAgent, ReadOutput, Renewed, ToAgent};
 use baton_identity::folder::{Folder, SERVERS};
 use baton_transport::connect::Connect;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
@@ -21,6 +21,7 @@ use tokio::time::sleep;
 
 use crate::actions::add_fault_limits;
 use crate::attempt::{Key, Report};
+use crate::canary::Canaries;
 use crate::config::Config;
 use crate::journal::Owner;
 use crate::lease::Renewals;
@@ -49,6 +50,8 @@ pub(crate) struct AgentIdentity {
     pub(crate) drain: Arc<DrainState>,
     /// Only with a port on which balancers can ask.
     pub(crate) routes: Option<watch::Sender<Routes>>,
+    /// A simulated agent has none.
+    pub(crate) canaries: Option<Canaries>,
 }
 
 /// The state of a shutdown in which the agent waits for its running steps.
@@ -143,6 +146,7 @@ pub(crate) async fn run(
             pace: RenewalSchedule::new(link.welcome.renew_ms, now_ns),
             written_ns: 0,
             owner: owner.clone(),
+            canary_reports: None,
             link,
         };
         let (ended, silent, servers) = tokio::select! {
@@ -159,6 +163,12 @@ pub(crate) async fn run(
         // The receiver is gone once the agent is ending.
         let _ = events.send(Event::Disconnected);
     }
+}
+
+async fn next_reports(reports: &mut Option<watch::Receiver<CanaryReports>>) -> Option<CanaryReports> {
+    let reports = reports.as_mut()?;
+    reports.changed().await.ok()?;
+    Some(reports.borrow_and_update().clone())
 }
 
 async fn pause_after_refusal(reason: String) {
@@ -197,6 +207,8 @@ struct Session<'a> {
     written_ns: u64,
     /// The owner of the journal from this session on.
     owner: Option<Owner>,
+    /// Set once the leader has named canaries. An older one would end the session at a report.
+    canary_reports: Option<watch::Receiver<CanaryReports>>,
     link: Link,
 }
 
@@ -236,6 +248,7 @@ impl Session<'_> {
                     Err(status) => return Err(SessionEnd::Lost(status.message().to_owned())),
                 },
                 Some(up) = outbound.recv() => self.send(convert::to_wire(up))?,
+                Some(reports) = next_reports(&mut self.canary_reports) => self.send(convert::canary_reports(reports))?,
                 () = sleep(due) => self.check_clock()?,
             }
         }
@@ -322,6 +335,13 @@ impl Session<'_> {
             Ok(FromLeader::Routes { news, is_complete }) => {
                 if let Some(routes) = &self.identity.routes {
                     routes.send_modify(|routes| routes.update(news, is_complete));
+                }
+            }
+            Ok(FromLeader::Canaries(orders)) => {
+                if let Some(canaries) = &self.identity.canaries {
+                    let _ = canaries.orders.send(orders);
+                    // The times of a report count from its sending, so it must be new.
+                    self.canary_reports.get_or_insert_with(|| canaries.reports.clone()).mark_unchanged();
                 }
             }
             Err(what) => tracing::warn!(what, "a message of the leader is ignored"),

@@ -49,6 +49,7 @@ pub fn supervise(attempt: &Path) -> ExitCode {
 }
 
 fn run(attempt: &AttemptDir) -> io::Result<()> {
+    crate::os::open_files::restore();
     let lock = take_lock(attempt)?;
     if attempt.has_tombstone() || attempt.exit().is_some() {
         return Err(io::Error::other("the attempt is over"));

@@ -4,6 +4,7 @@
 mod access;
 mod applied;
 mod automation;
+mod clients;
 mod cluster;
 mod correction;
 mod dataset;
@@ -29,6 +30,7 @@ pub use applied::{Applied, AppliedDocument, DocumentChange};
 pub use automation::{
     Automation, AutomationChanged, AutomationList, DisabledBy, Firing, SignalEffect, SignalSent, TriggerTest,
 };
+pub use clients::{Availability, CanaryLane, CanaryResult, Message, Outage, Receipt, RunContext, Successes};
 pub use cluster::{Agent, AgentRelease, ClusterStatus, Member, MemberRelease, Upgrade};
 pub use correction::CorrectedRun;
 pub use dataset::{CopyProblem, DataCopy, Dataset, DatasetList, Promotion};

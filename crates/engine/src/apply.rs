@@ -330,6 +330,10 @@ impl State {
                     state.grant_wish(at, request, service, wish, reason, salt)
                 })
             }
+            Command::RecordClients { service, revision, news } => {
+                self.record_clients(at, service, *revision, news)
+            }
+            Command::RecordTrace { run, sender, trace } => self.record_trace(at, run, sender, trace),
             Command::RecordForecast { run, forecast } => self.record_forecast(at, run, forecast),
             Command::RecordReadiness { plan, result } => self.record_readiness(at, plan, result),
             Command::WarnOfMiss { run, expected_ms } => self.warn_of_miss(at, run, *expected_ms),

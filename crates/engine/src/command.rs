@@ -540,4 +540,22 @@ pub enum Command {
         /// As for `StartRun`.
         salt: String,
     },
+    /// The leader has noticed something about the clients of a service.
+    RecordClients {
+        /// The service.
+        service: String,
+        /// The revision of its canary.
+        revision: u64,
+        /// What it has noticed.
+        news: crate::clients::ClientNews,
+    },
+    /// An agent has reported the requests of a drill's canary.
+    RecordTrace {
+        /// The run of the drill.
+        run: String,
+        /// The agent's region.
+        sender: String,
+        /// All of its requests so far.
+        trace: crate::clients::Trace,
+    },
 }

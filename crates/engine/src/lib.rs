@@ -46,6 +46,7 @@
 //! | When does a trigger start a run, ask, or hold back? | `apply/triggers/fire`, `held`; after a failed run, `repeat` |
 //! | Does a side serve? May it be stopped? When does an outage call a person? | `services/standing`; `guard/successor`; `apply/services/outage` |
 //! | Who is the writer of a managed service? What would its copy lose? Which of its steps are refused? | `managed`; `services/managed`; `schedule/guard/managed` |
+//! | When did an outage begin, and which runs belong to it? What is a gap of a canary? | `clients`; `apply/services/clients` |
 //! | Which services move where, and in which order? Which questions do they share? | `services/selection`, `moves`; `run/view/moving`, `apply/triggers/shared_questions` |
 //! | Which corrections of a run are allowed? | `apply/decide/correct`, `differences`, `corrected_approvals` |
 //! | Which side should a load balancer use? | `query/routes` |
@@ -55,7 +56,7 @@
 //! | What must be checked to know that a plan would work, and what do the answers mean? | `readiness/stage`, `obstacles`, `checks`; `readiness/judge` |
 //! | What would a copy of a dataset lose? When does its home move? | `data/copies`; `apply/data/record` |
 //! | When does a loss need a person? Which side loses least? | `schedule/guard/loss`; `services/losses` |
-//! | When does a drill start, and what does it check while it runs? | `apply/drills/schedule`, `schedule/drills/checks` |
+//! | When does a drill start, and what does it check while it runs? | `apply/drills/schedule`, `schedule/drills/checks`; for its canary, `drills/canary` |
 //! | What does a drill do when a real run starts? | `apply/drills/real_runs`, `schedule/drills/give_way` |
 //! | How much did a drill execute, and when does it prove nothing? | `query/evidence` |
 //! | Which documents name which others? When is an apply refused? | `plans/references`; `apply/documents` |
@@ -69,6 +70,7 @@ pub mod access;
 pub mod agents;
 mod apply;
 pub mod automations;
+pub mod clients;
 pub mod cluster;
 pub mod command;
 pub mod data;
@@ -99,6 +101,7 @@ mod wording;
 pub use access::{audit, name_matching};
 pub use cluster::requests;
 pub use command::{Answer, Batch, Command, Reply};
+pub use drills::canary::DrillCanary;
 pub use effect::{Effect, Evaluation};
 pub use log::rejection::Rejection;
 pub use log::stamp::Stamp;

@@ -34,6 +34,7 @@ pub(crate) mod missing_outputs;
 pub(crate) mod moves;
 pub(crate) mod objective;
 pub(crate) mod open_steps;
+pub(crate) mod outages;
 pub(crate) mod pass;
 pub(crate) mod reconcile;
 pub(crate) mod regions;

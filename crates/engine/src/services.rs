@@ -5,6 +5,7 @@
 //! | `state`, `changes` | the record of each service, and all changes to it |
 //! | `standing` | what a record counts as now, with isolations and silences, and whether a side serves |
 //! | `outage` | whether no side serves |
+//! | `clients` | where a canary is sent, and when a side last served |
 //! | `leases` | the lease of a service, and its meaning for the record |
 //! | `managed` | a managed service with its lease and agents: its roles, and which side can take over |
 //! | `losses` | what a side would lose, and which side loses least |
@@ -14,6 +15,7 @@
 //! | `warning` | the questions about a service |
 
 pub(crate) mod changes;
+pub(crate) mod clients;
 pub(crate) mod direction;
 pub(crate) mod intent;
 pub(crate) mod leases;

@@ -1,6 +1,8 @@
 //! What a coordinator does only while it leads: propose commands, give agents their work, and keep time. None of it is
 //! durable state, because the next leader finds everything in the log.
 
+pub(crate) mod canaries;
+mod clients;
 mod conditions;
 pub(crate) mod console;
 mod contacts;

@@ -18,6 +18,7 @@ use baton_observe::{Check, Metric, Observed, Sample};
 use baton_plan::plan::Plan;
 
 use crate::clock::wall_ms;
+use crate::leader::canaries::Latency;
 use crate::leader::term::CurrentTerm;
 use crate::raft::Cluster;
 use crate::tasks::spawn;
@@ -138,6 +139,9 @@ impl Observed for Observation {
             metrics.extend(self.cluster.read(copy_metrics));
             metrics.extend(self.cluster.read(service_metrics));
             metrics.push(self.undelivered_metric());
+            let term = self.current.borrow().clone();
+            let latencies = term.map(|term| term.canaries.latencies(term.clock.now())).unwrap_or_default();
+            metrics.extend(self.cluster.read(|state| canary_metrics(state, latencies)));
         }
         metrics
     }
@@ -189,6 +193,28 @@ fn service_metrics(state: &State) -> Vec<Metric> {
             Vec::from_iter(state.leases().map(|(name, lease)| {
                 sample(vec![("service", name.to_owned())], lease.timer_ms().is_some().into())
             })),
+        ),
+    ]
+}
+
+/// Only the leader has the results of canaries.
+fn canary_metrics(state: &State, latencies: Vec<Latency>) -> [Metric; 2] {
+    let (mut results, mut seconds) = (Vec::new(), Vec::new());
+    for Latency { service, agent, side, us } in latencies {
+        let Some(agent) = state.agents.by_name.get(&agent).filter(|_| state.service(&service).is_some())
+        else {
+            continue;
+        };
+        let labels = vec![("service", service), ("from", agent.join.region.clone()), ("region", side)];
+        seconds.extend(us.map(|us| Sample { labels: labels.clone(), value: count(us) / 1e6 }));
+        results.push(sample(labels, us.is_some().into()));
+    }
+    [
+        Metric::gauges("canary_succeeds", "Whether the canary from a region succeeds on a side", results),
+        Metric::gauges(
+            "canary_latency_seconds",
+            "How long its last request took; absent while it fails",
+            seconds,
         ),
     ]
 }

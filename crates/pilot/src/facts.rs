@@ -2,11 +2,14 @@
 
 use std::collections::VecDeque;
 
-use baton_engine::managed::{Commits, EndedTask, Health, Role, SideState, Task};
+use baton_engine::clients::CanaryFailure;
+use baton_engine::managed::{Commits, EndedTask, Role, SideState, Task};
 use baton_engine::services::ManagedService;
 use baton_engine::{Stamp, State};
 use baton_lease::{Health as Ports, Lease};
 use baton_plan::managed::Job;
+
+use crate::canary::Results;
 
 /// How long the primary may take to come back while a copy could take over.
 pub(crate) const MINUTE_MS: u64 = 60_000;
@@ -16,10 +19,14 @@ const STREAK_GAP_MS: u64 = MAX_BACKOFF_MS + 10_000;
 /// Crashes and moves are counted over this time.
 const WINDOW_MS: u64 = 10 * MINUTE_MS;
 const MAX_IN_WINDOW: usize = 3;
+/// A writer that seems to serve is replaced after canaries in this many regions have failed for this long.
+const MIN_WITNESSES: usize = 2;
+const UNSERVED_MS: u64 = 15_000;
 
 pub(crate) struct Facts<'a> {
     pub(crate) state: &'a State,
     pub(crate) service: ManagedService<'a>,
+    pub(crate) canary: Results<'a>,
     pub(crate) now_ms: u64,
     /// Empty while it is not known.
     pub(crate) writer: &'a str,
@@ -30,6 +37,7 @@ impl<'a> Facts<'a> {
         let service = state.managed(name, now)?;
         Some(Facts {
             state,
+            canary: Results::of(state, name)?,
             now_ms: service.now.time_ms,
             writer: service.writer().unwrap_or_default(),
             service,
@@ -104,7 +112,44 @@ impl<'a> Facts<'a> {
     /// Whether the writer must be replaced. Without data, a writer that nobody can ask is no risk.
     pub(crate) fn is_down(&self) -> bool {
         let is_gone = || !self.has_data() && self.service.agent(self.writer).is_none_or(|agent| !agent.live);
-        self.serves() == Some(false) || is_gone()
+        self.serves() == Some(false) || is_gone() || self.is_useless()
+    }
+
+    /// Whether the canary is not served, and `status` shows no commit of another client either.
+    pub(crate) fn fails_clients(&self) -> bool {
+        let is_quiet =
+            |writer: &SideState| self.now_ms > writer.committed_ms + 2 * self.service.file.interval_ms;
+        self.canary.outage().is_some() && self.service.record.sides.get(self.writer).is_some_and(is_quiet)
+    }
+
+    /// The senders that were not served for long enough, while the writer was open and nobody committed.
+    fn witnesses(&self) -> impl Iterator<Item = &'a CanaryFailure> {
+        let ports_ms =
+            self.state.service(self.service.name).map_or(0, |(_, record)| record.ports_since_ms(self.writer));
+        let writer = self.service.record.sides.get(self.writer).filter(|writer| {
+            matches!(self.ports(self.writer), Ports::Serving | Ports::Unwatched)
+                && (self.is(self.writer, Role::Primary) || writer.failure.is_some())
+                && self.commits() != Some(Commits::Blocked)
+        });
+        let quiet_ms =
+            writer.map(|side| ports_ms.max(side.committed_ms).max(side.changed_ms).max(side.restarted_ms));
+        self.canary.witnesses().filter(move |failure| {
+            quiet_ms.is_some_and(|ms| self.now_ms >= ms.max(failure.since_ms) + UNSERVED_MS)
+        })
+    }
+
+    /// Whether the writer seems to serve, and its clients show that it does not.
+    pub(crate) fn is_useless(&self) -> bool {
+        self.witnesses().count() >= MIN_WITNESSES
+    }
+
+    /// Whether the regions that the writer does not serve reach this side. Without data, its server does not run yet.
+    pub(crate) fn would_help(&self, region: &str) -> bool {
+        let has_address = self.service.file.side(region).and_then(|side| side.address()).is_some();
+        let reaches = |failure: &&CanaryFailure| {
+            !has_address || failure.successors.get(region).is_some_and(|is_open| *is_open || !self.has_data())
+        };
+        !self.is_useless() || self.witnesses().filter(reaches).count() >= MIN_WITNESSES
     }
 
     /// Whether the writer serves, and its own present answer says that it has all data.
@@ -116,17 +161,6 @@ impl<'a> Facts<'a> {
 
     pub(crate) fn commits(&self) -> Option<Commits> {
         self.is(self.writer, Role::Primary).then(|| self.side(self.writer).status.as_ref()?.commits)?
-    }
-
-    pub(crate) fn health(&self, is_flawless: bool) -> Health {
-        match self.serves() {
-            _ if self.service.record.pause.is_some() => Health::Paused,
-            Some(true) if self.commits() == Some(Commits::Blocked) => Health::Down,
-            Some(true) if is_flawless => Health::Serving,
-            Some(true) => Health::Degraded,
-            Some(false) => Health::Down,
-            None => Health::Unknown,
-        }
     }
 
     /// For how long the writer has not been known to serve.
@@ -210,6 +244,7 @@ impl<'a> Facts<'a> {
         let has_lost_data =
             self.has_data() && self.is_running(self.writer) && !self.service.is_whole(self.writer);
         self.is_overdue()
+            || self.is_useless()
             || has_lost_data && !self.service.record.is_promoting()
             || !is_restarting
                 && !self.is(self.writer, Role::Primary)
@@ -225,8 +260,11 @@ impl<'a> Facts<'a> {
     pub(crate) fn successor(&self) -> Option<&'a str> {
         let competes = self.has_data() && !self.service.is_whole(self.writer) && self.is_overdue();
         let sides = self.others().chain(competes.then_some(self.writer));
-        let fit = sides
-            .filter(|region| self.service.file.beside.is_none() && self.service.obstacle(region).is_none());
+        let fit = sides.filter(|region| {
+            self.service.file.beside.is_none()
+                && self.service.obstacle(region).is_none()
+                && self.would_help(region)
+        });
         fit.min_by_key(|region| (self.has_just_failed(Job::Move, region), self.service.loss_ms(region)))
     }
 

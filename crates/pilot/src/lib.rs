@@ -6,10 +6,15 @@
 //! |---|---|
 //! | What does Baton do next? | `table` |
 //! | Does the service serve? Which side could take over? When is a run due again? | `facts` |
+//! | How healthy is a service? What do the results of its canary mean? | `health`, `canary` |
+//! | Who sends the canary? When does an outage begin and end? | `clients` |
 //! | What is wrong, and when does that call a person? | `problems` |
 //! | How often is `status` asked? When is the permit timed? | `watch` |
 
+mod canary;
+mod clients;
 mod facts;
+mod health;
 mod problems;
 mod table;
 mod watch;
@@ -18,7 +23,9 @@ use baton_engine::managed::{Health, Order, Question, Report};
 use baton_engine::readiness::Problem;
 use baton_engine::{Stamp, State};
 
+pub use crate::clients::{Sample, client_news, senders};
 use crate::facts::Facts;
+use crate::health::Judged;
 pub use crate::table::{ROWS, Row};
 pub use crate::watch::{can_take_over, due_sides};
 
@@ -28,7 +35,7 @@ pub use crate::watch::{can_take_over, due_sides};
 pub struct Decision {
     /// How the service is.
     pub health: Health,
-    /// When it was first found down, Unix milliseconds.
+    /// When its outage began, Unix milliseconds.
     pub down_since_wall_ms: Option<i64>,
     /// What is wrong, the most urgent first.
     pub problems: Vec<Problem>,
@@ -45,23 +52,29 @@ pub fn decide(state: &State, name: &str, now: Stamp) -> Option<Decision> {
 
 /// The same with other rows, so that a search can show why each row is needed.
 pub fn decide_by(rows: &[Row], state: &State, name: &str, now: Stamp) -> Option<Decision> {
-    let Some(facts) = Facts::of(state, name, now) else { return judge_handwritten(state, name) };
-    let findings = problems::find(&facts);
-    let health = facts.health(findings.is_empty());
+    let judged = Judged::of(state, name, now)?;
+    let findings = judged.findings();
     let question =
         findings.iter().find(|finding| finding.needs_person).map(|finding| finding.question.clone());
-    let mut orders = table::orders(rows, &facts);
-    orders.extend(report(&facts, health, question.as_ref()).map(Order::Report));
-    let since = facts.service.record.down_since.unwrap_or(facts.service.now);
-    let problems =
-        findings.into_iter().map(|finding| Problem::new(finding.question.text, finding.question.next));
-    Some(Decision {
-        health,
-        down_since_wall_ms: (health == Health::Down).then_some(since.wall_ms),
-        problems: problems.collect(),
-        question,
-        orders,
-    })
+    let mut problems = Vec::from_iter(
+        findings.into_iter().map(|finding| Problem::new(finding.question.text, finding.question.next)),
+    );
+    if let Judged::Handwritten(_) = judged {
+        problems.extend(state.service_status(name)?.problems);
+    }
+    let health = match judged.health() {
+        Health::Serving if !problems.is_empty() => Health::Degraded,
+        health => health,
+    };
+    let mut orders = Vec::new();
+    if let Judged::Managed(facts) = &judged {
+        orders = table::orders(rows, facts);
+        orders.extend(report(facts, health, question.as_ref()).map(Order::Report));
+    }
+    let outage = state.service(name)?.1.clients().open_outage().map(|outage| outage.began_wall_ms);
+    let down_since_wall_ms = (health == Health::Down)
+        .then(|| outage.or_else(|| state.outage_wall_ms(name)).unwrap_or(now.wall_ms));
+    Some(Decision { health, down_since_wall_ms, problems, question, orders })
 }
 
 /// The report, if the log lacks it. Each command that continues is paged once, and once more if the service goes down.
@@ -70,18 +83,4 @@ fn report(facts: &Facts<'_>, health: Health, question: Option<&Question>) -> Opt
     let page = question.filter(|question| !record.has_paged(question, health, facts.now_ms)).cloned();
     let is_news = page.is_some() || (health, question.is_some()) != (record.health, record.is_asking);
     is_news.then_some(Report { health, is_asking: question.is_some(), page })
-}
-
-fn judge_handwritten(state: &State, name: &str) -> Option<Decision> {
-    let (problems, outage_wall_ms) = (state.service_status(name)?.problems, state.outage_wall_ms(name));
-    let health = match state.serves(name) {
-        Some(true) if problems.is_empty() => Health::Serving,
-        Some(true) => Health::Degraded,
-        // Only a stop on purpose begins no outage.
-        Some(false) if outage_wall_ms.is_none() => Health::Paused,
-        Some(false) => Health::Down,
-        None => Health::Unknown,
-    };
-    let down_since_wall_ms = outage_wall_ms.filter(|_| health == Health::Down);
-    Some(Decision { health, down_since_wall_ms, problems, question: None, orders: Vec::new() })
 }

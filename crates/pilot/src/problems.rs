@@ -9,7 +9,7 @@ use baton_plan::managed::Job;
 use crate::facts::Facts;
 
 /// How long Baton tries by itself before it calls a person.
-const PATIENCE_MS: u64 = 30_000;
+pub(crate) const PATIENCE_MS: u64 = 30_000;
 /// A side that has changed this recently may be about to serve. That delays a page only in the first minutes of an outage.
 const RETURN_MS: u64 = 5000;
 const MAX_SILENCE_MS: u64 = 120_000;
@@ -76,6 +76,10 @@ pub(crate) fn find(facts: &Facts<'_>) -> Vec<Finding> {
                 .filter_map(|region| no_successor(facts, region)),
         );
         all.extend(while_serving(facts));
+        if facts.serves() != Some(false) && !facts.fails_clients() {
+            all.extend(facts.canary.findings(facts.now_ms));
+        }
+        all.extend(facts.canary.absence(facts.state));
     }
     all.extend(keepers);
     all
@@ -133,65 +137,99 @@ fn is_returning(facts: &Facts<'_>, region: &str) -> bool {
         && [Job::Start, Job::Move].into_iter().all(|job| facts.streak(job, region).len() <= 1)
 }
 
-fn outage(facts: &Facts<'_>) -> Option<Finding> {
-    let (service, name, writer) = (&facts.service, facts.service.name, facts.writer);
-    // A service that it needs has called people already.
-    let is_late = facts.outage_ms() >= PATIENCE_MS
-        && facts.missing_need().is_none_or(|need| facts.state.managed(need, service.now).is_none())
-        && !facts.regions().any(|region| is_returning(facts, region));
-    if facts.serves() == Some(true) {
-        let text = format!("the commits of {name} in {writer} wait for a copy that is gone");
-        return (facts.commits() == Some(Commits::Blocked)).then(|| finding(is_late, text, show(facts)));
-    }
-    let has_lost_data = facts.has_data()
-        && facts.is_running(writer)
-        && !service.is_whole(writer)
-        && !service.record.is_promoting();
-    let cause = match facts.ports(writer) {
+fn has_lost_data(facts: &Facts<'_>) -> bool {
+    let service = &facts.service;
+    facts.has_data()
+        && facts.is_running(facts.writer)
+        && !service.is_whole(facts.writer)
+        && !service.record.is_promoting()
+}
+
+/// Why the writer does not serve.
+pub(crate) fn cause(facts: &Facts<'_>) -> String {
+    let (service, writer) = (&facts.service, facts.writer);
+    let of_canary = facts.canary.outage().filter(|_| facts.serves() != Some(false));
+    match facts.ports(writer) {
+        _ if let Some(task) = facts.moving().filter(|task| !task.is_automatic) => {
+            format!("a person has requested a move to {}", task.side)
+        }
+        _ if facts.commits() == Some(Commits::Blocked) => {
+            format!("the commits in {writer} wait for a copy that is gone")
+        }
         Ports::RunOut => format!("the lease of {writer} has run out"),
         Ports::Unwatched | Ports::Unheard
             if facts.has_data() && !service.has_keeper(writer) && service.role(writer).is_none() =>
         {
             format!("{writer} does not answer")
         }
-        _ if has_lost_data => format!("{writer} lacks data that it had, or has another history"),
+        _ if let Some(cause) = of_canary => cause,
+        _ if has_lost_data(facts) => format!("{writer} lacks data that it had, or has another history"),
         Ports::Down if facts.is(writer, Role::Primary) => {
             format!("the keeper in {writer} finds no server on a port that it protects")
         }
         Ports::Closed | Ports::Following if facts.is(writer, Role::Primary) => format!("{writer} is closed"),
         _ => describe(facts, writer),
-    };
-    let state = if facts.serves().is_some() { "is down" } else { "may be down" };
+    }
+}
+
+/// What follows from an outage.
+struct Outlook {
+    text: Option<String>,
+    next: String,
+    /// Whether it calls a person, if that does not depend on the time.
+    needs_person: Option<bool>,
+}
+
+fn outlook(text: impl Into<Option<String>>, next: impl Into<String>) -> Outlook {
+    Outlook { text: text.into(), next: next.into(), needs_person: None }
+}
+
+fn outage(facts: &Facts<'_>) -> Option<Finding> {
+    let (service, name, writer) = (&facts.service, facts.service.name, facts.writer);
+    let is_down =
+        facts.serves() == Some(false) || facts.fails_clients() || facts.commits() == Some(Commits::Blocked);
+    if !is_down && facts.serves().is_some() {
+        return None;
+    }
+    // A service that it needs has called people already.
+    let is_late = facts.outage_ms() >= PATIENCE_MS
+        && facts.missing_need().is_none_or(|need| facts.state.managed(need, service.now).is_none())
+        && !facts.regions().any(|region| is_returning(facts, region));
     let failure =
         [Job::Start, Job::Move].into_iter().find_map(|job| Some((job, last_failure(facts, job, writer)?)));
     let is_failing = failure.as_ref().is_some_and(|(job, _)| keeps_failing(facts, *job, writer));
-    let text =
-        format!("{name} {state}: {cause}{}", failure.map(|(_, why)| format!(". {why}")).unwrap_or_default());
-    if let Some((run, _)) = facts.state.managed_move(name) {
-        return Some(finding(
-            facts.outage_ms() >= MAX_SILENCE_MS,
-            format!("{text}. {run} moves it"),
-            show(facts),
-        ));
+    let Outlook { text, next, needs_person } = delay(facts).unwrap_or_else(|| takeover(facts));
+    let state = format!("{name} {}: {}", if is_down { "is down" } else { "may be down" }, cause(facts));
+    let sentences = [state].into_iter().chain(failure.map(|(_, why)| why)).chain(text);
+    Some(finding(needs_person.unwrap_or(is_late || is_failing), Vec::from_iter(sentences).join(". "), next))
+}
+
+/// Why no successor is considered now.
+fn delay(facts: &Facts<'_>) -> Option<Outlook> {
+    let (service, writer) = (&facts.service, facts.writer);
+    let is_too_long = facts.outage_ms() >= MAX_SILENCE_MS;
+    Some(if let Some((run, _)) = facts.state.managed_move(service.name) {
+        Outlook { needs_person: Some(is_too_long), ..outlook(format!("{run} moves it"), show(facts)) }
     } else if facts.state.automations.off().is_some() {
-        return Some(finding(
-            is_late,
-            format!("{text}. Automation is off"),
-            "baton automation on --reason \"…\"",
-        ));
-    }
-    if facts.ports(writer) == Ports::Serving && !service.has_agent(writer) {
-        return Some(finding(is_late, text, service.remedy(writer, Obstacle::NoAgent)));
-    } else if service.record.is_promoting() && facts.answers(writer) && facts.outage_ms() < MAX_SILENCE_MS {
-        return Some(finding(
-            false,
-            format!("{text}. `status` has not shown the result of its promotion"),
-            show(facts),
-        ));
-    }
-    let (more, next, is_proposal) = match (facts.successor(), facts.others().next()) {
+        outlook("Automation is off".to_owned(), "baton automation on --reason \"…\"")
+    } else if facts.ports(writer) == Ports::Serving && !service.has_agent(writer) {
+        outlook(None, service.remedy(writer, Obstacle::NoAgent))
+    } else if service.record.is_promoting() && facts.answers(writer) && !is_too_long {
+        let text = "`status` has not shown the result of its promotion".to_owned();
+        Outlook { needs_person: Some(false), ..outlook(text, show(facts)) }
+    } else if facts.commits() == Some(Commits::Blocked) {
+        outlook(None, show(facts))
+    } else {
+        return None;
+    })
+}
+
+/// Which side could take over, or why none can.
+fn takeover(facts: &Facts<'_>) -> Outlook {
+    let (service, name, writer) = (&facts.service, facts.service.name, facts.writer);
+    match (facts.successor(), facts.others().next()) {
         (Some(side), _) if facts.has_just_failed(Job::Move, side) => {
-            (last_failure(facts, Job::Move, side)?, show(facts), false)
+            outlook(last_failure(facts, Job::Move, side), show(facts))
         }
         (Some(side), _) => {
             let loss = service
@@ -202,20 +240,28 @@ fn outage(facts: &Facts<'_>) -> Option<Finding> {
                 .missing_need()
                 .map(|need| format!(". It needs {need}, which does not serve yet"))
                 .unwrap_or_default();
-            let flag = if side == writer { " --accept-loss" } else { "" };
+            let flag = match facts.fails_clients() && facts.serves() == Some(true) {
+                _ if side == writer => " --accept-loss",
+                true => " --mode ungraceful",
+                false => "",
+            };
             let is_hopeless = facts.is_down()
                 && (facts.has_had_its_chance()
                     || !facts.answers(writer)
                     || facts.ports(writer) == Ports::RunOut);
-            (
-                format!("{side} could take over{loss}{need}"),
-                format!("baton service move {name} --to {side}{flag}"),
-                is_hopeless && !service.file.is_automatic,
-            )
+            Outlook {
+                text: Some(format!("{side} could take over{loss}{need}")),
+                next: format!("baton service move {name} --to {side}{flag}"),
+                needs_person: (is_hopeless && !service.file.is_automatic).then_some(true),
+            }
         }
+        (None, Some(other)) if !facts.would_help(other) => outlook(
+            format!("Baton does not fail over, because these regions do not reach {other} either"),
+            show(facts),
+        ),
         (None, Some(other)) if service.file.beside.is_none() => {
             let has_data = |region: &str| facts.side(region).position().is_some() && facts.answers(region);
-            let best = if has_lost_data && !has_data(other) { writer } else { other };
+            let best = if has_lost_data(facts) && !has_data(other) { writer } else { other };
             // A person can accept the loss of a side that is stopped, because the move starts it.
             let obstacle = match service.obstacle(best) {
                 Some(Obstacle::NotRunning) if facts.side(best).standing != Standing::Copy => {
@@ -223,15 +269,11 @@ fn outage(facts: &Facts<'_>) -> Option<Finding> {
                 }
                 obstacle => obstacle.unwrap_or(Obstacle::Loss(service.loss_ms(best))),
             };
-            (
-                format!("Baton does not fail over, because {}", service.describe(best, obstacle)),
-                service.remedy(best, obstacle),
-                false,
-            )
+            let text = format!("Baton does not fail over, because {}", service.describe(best, obstacle));
+            outlook(text, service.remedy(best, obstacle))
         }
-        (None, _) => return Some(finding(is_late || is_failing, text, show(facts))),
-    };
-    Some(finding(is_late || is_failing || is_proposal, format!("{text}. {more}"), next))
+        (None, _) => outlook(None, show(facts)),
+    }
 }
 
 fn own_commits(facts: &Facts<'_>, region: &str) -> Option<Finding> {

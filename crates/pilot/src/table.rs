@@ -229,7 +229,12 @@ fn close_primary(facts: &Facts<'_>, region: &str) -> Orders {
 fn stop_primary(facts: &Facts<'_>, region: &str) -> Orders {
     let is_routed = !facts.service.file.has_plan(Job::Route)
         || facts.service.record.routed.as_deref() == Some(facts.writer);
-    let is_needed = facts.is(region, Role::Primary) && (facts.has_data() || facts.is_sound() && is_routed);
+    let side = facts.side(region);
+    let hangs = side.failure.is_some()
+        && side.is_current()
+        && side.status.as_ref().is_some_and(|last| last.role == Role::Primary);
+    let is_needed =
+        (facts.is(region, Role::Primary) || hangs) && (facts.has_data() || facts.is_sound() && is_routed);
     if is_needed { run(facts, Job::Stop, region) } else { None }
 }
 
@@ -260,10 +265,10 @@ fn start_copy(facts: &Facts<'_>, region: &str) -> Orders {
 
 fn follow(facts: &Facts<'_>, region: &str) -> Orders {
     let (service, side) = (&facts.service, facts.side(region));
-    // These may hang: the start of a former writer, and a copy whose source has gone away.
+    // These may hang: the start of a former writer or of a damaged copy, and a copy whose source has gone away.
     let is_obsolete = |task: &Task| match task.job {
         _ if task.side != region => false,
-        Job::Start => task.from == region,
+        Job::Start => task.from == region || facts.now_ms >= task.began_ms + RECOVERY_MS,
         Job::Follow => task.began_ms < facts.side(facts.writer).restarted_ms,
         _ => false,
     };
@@ -280,7 +285,9 @@ fn follow(facts: &Facts<'_>, region: &str) -> Orders {
     // Only time in which the writer was seen to serve counts. It may have died together with the copy's connection.
     let writer = facts.side(facts.writer);
     let has_waited = writer.asked_ms >= side.since_ms.max(writer.since_ms) + patience_ms;
-    let is_allowed = side.standing != Standing::Diverged || side.may_discard;
+    // Whatever keeps clients from the writer can keep the copy from it too, and that copy may have to take over.
+    let is_successor = facts.fails_clients() && service.obstacle(region).is_none();
+    let is_allowed = (side.standing != Standing::Diverged || side.may_discard) && !is_successor;
     let is_needed =
         facts.has_data() && facts.is_sound() && !service.follows(region) && service.has_keeper(region);
     if is_needed && has_waited && is_allowed { run(facts, Job::Follow, region) } else { None }

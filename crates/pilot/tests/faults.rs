@@ -6,7 +6,7 @@ use baton_engine::managed::{Role, Wish};
 
 use crate::agent::Phase;
 use crate::server::Server;
-use crate::world::{REGIONS, World};
+use crate::world::{REGIONS, Setting, World};
 
 /// How long a server recovers after a bad crash. That is longer than a failover takes.
 const RECOVERY_MS: u64 = 20_000;
@@ -31,6 +31,12 @@ pub(crate) enum Fault {
     /// Its unit starts a server that has all of its data.
     Supervisor(usize),
     Hang(usize),
+    /// A firewall blocks all clients of the side.
+    Block(usize),
+    /// One sender of the canary cannot reach the side.
+    CutSender(usize),
+    /// The servers refuse the canary, and serve all other clients.
+    ChangePassword,
     EmptyDisk(usize),
     OlderDisk(usize),
     /// The same, and its unit starts it.
@@ -65,6 +71,8 @@ impl Fault {
             CrashAndStick,
             Supervisor,
             Hang,
+            Block,
+            CutSender,
             EmptyDisk,
             OlderDisk,
             OlderDiskAndRestart,
@@ -76,10 +84,14 @@ impl Fault {
             Move,
             AcceptLoss,
         ];
-        of_side
-            .into_iter()
-            .flat_map(|fault| [fault(0), fault(1)])
-            .chain([NewLeader, LoseQuorum, Restore, Cancel, Pause])
+        of_side.into_iter().flat_map(|fault| [fault(0), fault(1)]).chain([
+            NewLeader,
+            LoseQuorum,
+            Restore,
+            Cancel,
+            Pause,
+            ChangePassword,
+        ])
     }
 }
 
@@ -116,6 +128,10 @@ impl World {
             Hang(side) if self.hosts[side].server.runs && !self.hosts[side].server.hangs => {
                 self.hosts[side].server.hangs = true
             }
+            Block(_) | CutSender(_) | ChangePassword if self.setting != Setting::WithCanary => return false,
+            Block(side) if !self.hosts[side].is_blocked => self.hosts[side].is_blocked = true,
+            CutSender(side) if !self.senders[0].is_cut[side] => self.senders[0].is_cut[side] = true,
+            ChangePassword if !self.refuses_canary => self.refuses_canary = true,
             // Nothing can notice a disk that changes between the last `status` and the verb.
             OlderDisk(side) | OlderDiskAndRestart(side) if self.has_run_for(side) => return false,
             EmptyDisk(side) if self.hosts.iter().all(|host| host.server.lineage.is_some()) => {
@@ -233,6 +249,7 @@ impl World {
         if host.server.ready_ms == u64::MAX {
             host.server.ready_ms = 0;
         }
+        (host.is_blocked, self.senders[0].is_cut[side]) = (false, false);
         host.agent.boots += u64::from(host.is_off);
         host.agent.is_joined &= !host.agent.is_dead;
         (host.is_off, host.is_cut, host.server.hangs, host.agent.is_dead, host.agent.is_stalled) =
@@ -242,6 +259,7 @@ impl World {
     pub(crate) fn end_faults(&mut self) {
         self.note(|| "ALL FAULTS END".into());
         (0..2).for_each(|side| self.repair(side));
+        self.refuses_canary = false;
         if !self.has_quorum {
             self.elect();
         }

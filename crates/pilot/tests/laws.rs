@@ -153,7 +153,7 @@ impl World {
     pub(crate) fn judge_rest(&mut self) {
         match self.only_fault() {
             // Only a client could tell that a server hangs.
-            Some((_, Fault::Hang(0))) => {}
+            Some((_, Fault::Hang(0))) if self.setting != Setting::WithCanary => {}
             Some((_, Fault::Move(side))) => self.require(self.whole() == Some(side), Harm::LostMove),
             Some(_) => self.require((0..2).any(|side| self.commits(side)), Harm::Outage),
             None => self.require(!self.story.is_empty() || self.whole().is_some(), Harm::NoProgress),
@@ -228,5 +228,6 @@ impl World {
 }
 
 impl Setting {
-    pub(crate) const ALL: [Setting; 3] = [Setting::Database, Setting::WithApplication, Setting::Synchronous];
+    pub(crate) const ALL: [Setting; 4] =
+        [Setting::Database, Setting::WithApplication, Setting::Synchronous, Setting::WithCanary];
 }

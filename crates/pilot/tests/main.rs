@@ -4,6 +4,7 @@
 //! the search also ends all faults, and requires that the service becomes whole.
 
 mod agent;
+mod canary;
 mod faults;
 mod keeper;
 mod laws;
@@ -142,6 +143,11 @@ fn a_database_with_an_application_beside_it_keeps_all_laws() {
 #[test]
 fn a_synchronous_pair_keeps_all_laws() {
     search(Setting::Synchronous);
+}
+
+#[test]
+fn a_database_with_a_canary_keeps_all_laws() {
+    search(Setting::WithCanary);
 }
 
 #[test]

@@ -14,6 +14,7 @@ use baton_plan::managed::HAS_OWN_COMMITS;
 use baton_plan::stored::NEWEST;
 
 use crate::agent::Agent;
+use crate::canary::Sender;
 use crate::faults::Fault;
 use crate::keeper::KeeperHost;
 use crate::laws::{Harm, Ledger};
@@ -32,12 +33,16 @@ pub(crate) enum Setting {
     /// A stopped server has no position, and a service without data runs beside it.
     WithApplication,
     Synchronous,
+    /// `Database` with a canary, and with the faults that only clients notice.
+    WithCanary,
 }
 
 #[derive(Clone)]
 pub(crate) struct Host {
     pub(crate) is_off: bool,
     pub(crate) is_cut: bool,
+    /// A firewall lets only Baton's processes through.
+    pub(crate) is_blocked: bool,
     pub(crate) server: Server,
     pub(crate) keeper: KeeperHost,
     pub(crate) agent: Agent,
@@ -59,6 +64,9 @@ pub(crate) struct World {
     pub(crate) hosts: [Host; 2],
     /// The side to which the application's clients are sent.
     pub(crate) routed: Option<usize>,
+    pub(crate) senders: [Sender; 2],
+    /// The canary's password is wrong.
+    pub(crate) refuses_canary: bool,
     /// Each with its time.
     pub(crate) story: Vec<(u64, Fault)>,
     pub(crate) ledger: Ledger,
@@ -74,6 +82,7 @@ impl World {
         let hosts = [0, 1].map(|side| Host {
             is_off: false,
             is_cut: false,
+            is_blocked: false,
             server: Server::first(side),
             keeper: KeeperHost::new(REGIONS[side]),
             agent: Agent::default(),
@@ -92,6 +101,8 @@ impl World {
             now_ms: 0,
             hosts,
             routed: None,
+            senders: Default::default(),
+            refuses_canary: false,
             story: Vec::new(),
             ledger: Ledger::default(),
             decisions: Vec::new(),
@@ -105,6 +116,9 @@ impl World {
                 "with: {port: 7000, synchronous: true}",
                 &format!("{verbs}, synchronize: [synchronize]"),
             ),
+            Setting::WithCanary => {
+                world.register("shop", "with: {port: 7000}, canary: {command: [ask]}", verbs)
+            }
             _ => world.register("shop", "with: {port: 7000}", verbs),
         }
         if setting == Setting::WithApplication {
@@ -183,8 +197,11 @@ impl World {
 
     /// Whether a client that reaches a side finds a primary there.
     pub(crate) fn accepts(&self, side: usize) -> bool {
-        let Host { server, keeper, .. } = &self.hosts[side];
-        server.role(self.now_ms) == Role::Primary && !server.hangs && keeper.is_open(self.now_ms)
+        let Host { server, keeper, is_blocked, .. } = &self.hosts[side];
+        server.role(self.now_ms) == Role::Primary
+            && !server.hangs
+            && !is_blocked
+            && keeper.is_open(self.now_ms)
     }
 
     pub(crate) fn commits(&self, side: usize) -> bool {
@@ -201,6 +218,9 @@ impl World {
         for side in 0..2 {
             self.renew(side);
             self.run_agent(side);
+        }
+        if self.setting == Setting::WithCanary {
+            self.send_canaries();
         }
         if self.has_quorum {
             self.lead();
@@ -403,10 +423,14 @@ impl World {
     pub(crate) fn fingerprint(&self) -> u64 {
         let hasher = &mut DefaultHasher::new();
         (self.has_quorum, self.routed, self.state.reconciliation.epoch).hash(hasher);
-        for Host { is_off, is_cut, server, keeper, agent, has_application } in &self.hosts {
+        let clients = self.state.service("shop").expect("a service").1.clients();
+        (self.refuses_canary, self.senders.each_ref().map(|sender| sender.is_cut), &clients.worked)
+            .hash(hasher);
+        for Host { is_off, is_cut, is_blocked, server, keeper, agent, has_application } in &self.hosts {
             (
                 is_off,
                 is_cut,
+                is_blocked,
                 has_application,
                 keeper.runs,
                 keeper.is_open(self.now_ms),

@@ -72,6 +72,8 @@ check_standby
 [ "$mode" = ungraceful ] && ! timeout 0.7 "$bin/pg_isready" -q -h "$7" -p "$8" -U "$user" -d postgres || check_primary
 [ "$mode" = graceful ] && [ "$(control 'Database cluster state')" = "in production" ] || exit 0
 
+[ "$(df -Pk "$data" "$data/pg_wal/" | awk 'NR > 1 && $4 < 16384')" = '' ] ||
+  refuse "the disk of $data is full, so a checkpoint could crash the server; make room, or move with --mode ungraceful"
 # A checkpoint shortens the stop, but may remove log that the standby has not received.
 reaches "$standby" "SELECT pg_last_wal_receive_lsn() >= :'a'" || refuse "the standby is more than ten seconds behind; try again when it has caught up"
 run_sql "$primary" CHECKPOINT

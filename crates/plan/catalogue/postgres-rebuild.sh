@@ -80,7 +80,6 @@ restore_own_files() {
   done
   as touch "$data/standby.signal"
   find "$data/" "$data/pg_wal/" "$data/pg_tblspc" "$data/pg_replslot" -maxdepth 2 ! -type l ! -type s ! -name lost+found -exec sync {} + 2>/dev/null || :
-  mv -T "$kept" "$kept.new"; rm -rf "$kept.new"
 }
 
 rewind() {
@@ -320,6 +319,8 @@ fi
 if [ -n "$how" ]; then
   [ "$how" = follow ] || replace_content
   configure
+  # New content becomes consistent only with its source, so it counts only once it names that.
+  [ ! -d "$kept" ] || { sync "$data/postgresql.auto.conf"; mv -T "$kept" "$kept.new"; rm -rf "$kept.new"; }
   since=$(ask 'SELECT now()')
   start_server
   await_streaming "$since"

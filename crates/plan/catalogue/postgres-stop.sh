@@ -8,7 +8,8 @@ find_server
 # What the undo has to restore.
 [ -f "$data/standby.signal" ] || {
   if server_runs; then was=running; else was=down; fi
-  echo "$BATON_RUN $was" | as tee "$data/baton.stopped-by" >/dev/null
+  # A managed service has no undo, so it can stop a server whose disk is full.
+  echo "$BATON_RUN $was" | as tee "$data/baton.stopped-by" >/dev/null || [ -n "${BATON_SERVICE-}" ]
 }
 # A target of an earlier restore would promote the server at its next start. The last line of several counts.
 ! grep -Eq "^recovery_target(_lsn|_name|_time|_xid)? *= *'[^']" "$data/postgresql.auto.conf" ||

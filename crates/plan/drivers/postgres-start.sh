@@ -1,6 +1,7 @@
 . ./prelude.sh
 . ../drivers/postgres.sh
 [ -f "$data/PG_VERSION" ] || refuse "$data is no data directory, or the user $(id -un) cannot read it"
+! is_incomplete || refuse "$data is incomplete, because a copy into it was interrupted"
 require_visible_server
 find_server
 # The archiver of a server that has stopped may live on.

@@ -41,8 +41,7 @@ report_from_files() {
 }
 
 [ -r "$data" ] || [ ! -e "$data" ] || refuse "the user $(id -un) cannot read $data; run the agent as root or as $owner"
-# A rebuild that has not finished leaves no data that counts.
-if [ ! -f "$data/PG_VERSION" ] || [ -d "$data.baton-rebuild" ] || [ -d "$BATON_PARAM_SCRATCH/baton$(printf %s "$data" | tr / -).baton-rebuild" ]; then
+if [ ! -f "$data/PG_VERSION" ] || is_incomplete; then
   [ -f "$data/PG_VERSION" ] || require_silent_port
   output role=stopped
   exit
@@ -74,7 +73,9 @@ SELECT CASE WHEN :'b' = 'true' AND (NOT EXISTS (SELECT FROM pg_stat_replication 
 \\endif
 SELECT pg_is_in_recovery(), system_identifier,
   CASE WHEN pg_is_in_recovery() THEN greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) ELSE pg_current_wal_flush_lsn() END - '0/0',
-  (SELECT sender_host FROM pg_stat_wal_receiver WHERE status = 'streaming'), :'commits'
+  (SELECT sender_host FROM pg_stat_wal_receiver WHERE status = 'streaming'), :'commits',
+  CASE WHEN NOT pg_is_in_recovery() THEN coalesce((SELECT id FROM txid_snapshot_xmax(txid_current_snapshot()) next,
+    generate_series(next - 1, greatest(next - 100, 3), -1) id WHERE txid_status(id) = 'committed' LIMIT 1), 0) END
   FROM pg_control_system()"
 ask() { run_sql "$1 connect_timeout=3" "$sql" "$BATON_PARAM_SYNCHRONOUS" "$BATON_PARAM_COMMIT_ALONE" 2>&1; }
 # A closed side resets TCP.
@@ -85,7 +86,7 @@ if [ -z "$socket" ] || ! row=$(ask "host='$socket' port=$port user='$user'"); th
     if [ -e "$data/standby.signal" ]; then report_from_files standby; else report_from_files primary; fi
   }
 fi
-IFS='|' read -r is_standby system position source commits <<END
+IFS='|' read -r is_standby system position source commits committed <<END
 $row
 END
 if [ "$is_standby" = f ]; then
@@ -100,4 +101,4 @@ else
   [ -n "$source" ] || position=$(printf '%s\n' "$position" "$(end_of_log)" | sort -n | tail -n 1)
 fi
 find_lineage "$system"
-output "role=$role" "position=$position" "lineage=$lineage" "follows=$source" "commits=$commits"
+output "role=$role" "position=$position" "lineage=$lineage" "follows=$source" "commits=$commits" "committed=$committed"

@@ -26,3 +26,5 @@ if [ -z "$bin" ]; then
   [ -n "$bin" ] || refuse "no package has the programs of PostgreSQL $major; give the service \`with: {bin: …}\`"
 fi
 require_plain_paths "$data" "$bin"
+# A rebuild that has not finished leaves no data that counts.
+is_incomplete() { [ -d "$data.baton-rebuild" ] || [ -d "$BATON_PARAM_SCRATCH/baton$(printf %s "$data" | tr / -).baton-rebuild" ]; }

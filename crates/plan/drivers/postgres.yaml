@@ -6,6 +6,7 @@ params:
   user: {type: string, pattern: '\S+', default: postgres, description: "A superuser of the database that may connect for replication, such as postgres."}
   password: {type: string, pattern: "((env|file):.+)?", default: "", description: "Where the agents read the password: env:NAME or file:PATH."}
   tls: {type: string, pattern: "(host|.*[/.].*)?", default: "", description: "To require TLS: a PEM file with the servers' CA, such as /etc/ssl/db-ca.pem, or `host` for the CAs of the agent's host."}
+  database: {type: string, pattern: '.+', default: postgres, description: "The database in which the canary keeps its table `baton_canary`."}
   owner: {type: string, pattern: '[\w.-]+', default: postgres, description: "The user who owns the server, for agents that run as root."}
   scratch: {type: string, pattern: "/.*", default: /var/tmp, description: "Where a drill puts its copy of the database, such as /var/tmp."}
   synchronous: {type: boolean, default: false, description: "Whether commits wait for the standby while it streams."}
@@ -14,6 +15,33 @@ params:
   delete: {type: string, enum: [afterwards, first], default: afterwards, description: "When a new copy replaces the old content: `afterwards`, or `first`, which needs no room for both."}
   standbys: {type: list, pattern: '[\w.:-]+:[0-9]{1,5}', default: "", description: "Further standbys that follow the primary, each HOST:PORT, such as db.north.example.com:5432."}
 onlyWith: {route: standbys}
+canary:
+  postgres:
+    host: ${side.host}
+    port: ${side.port}
+    database: ${side.database}
+    user: ${side.user}
+    password: {secret: "${side.password}"}
+    tls: {ca: "${side.tls}"}
+    # One row reuses its own space, so a file shows whether the disk has room. The advisory lock tells a commit that hangs from another client's lock.
+    sql: |
+      SET LOCAL lock_timeout = 500;
+      DO $canary$ DECLARE room text := current_setting('data_directory') || '/baton.room'; BEGIN
+        IF NOT pg_try_advisory_xact_lock(hashtext('baton_canary'), hashtext(current_setting('application_name'))) THEN
+          RAISE 'an earlier write has not been committed' USING ERRCODE = 'system_error';
+        END IF;
+        IF to_regclass('public.baton_canary') IS NULL THEN
+          IF EXISTS (SELECT FROM pg_publication WHERE puballtables) THEN
+            RAISE 'a new table would stop the subscribers of this database; give the service another with: {database: …}';
+          END IF;
+          PERFORM pg_advisory_xact_lock(hashtext('baton_canary'));
+          CREATE TABLE IF NOT EXISTS public.baton_canary (sender text PRIMARY KEY, count bigint NOT NULL);
+        END IF;
+        EXECUTE format('COPY (SELECT repeat(''x'', 16384)) TO %L', room);
+        EXECUTE format('COPY (SELECT WHERE false) TO %L', room);
+      END $canary$;
+      INSERT INTO public.baton_canary VALUES (current_setting('application_name'), 1)
+        ON CONFLICT (sender) DO UPDATE SET count = baton_canary.count + 1 RETURNING count
 commands:
   status:
     run:

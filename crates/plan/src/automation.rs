@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 pub use about::About;
 
+use crate::canary::Canary;
 use crate::dataset::Dataset;
 use crate::matcher::Matcher;
 use crate::plan::{Plan, RegionLoss};
@@ -344,6 +345,9 @@ pub struct Drill {
     /// The order in which it executes one step at a time.
     #[serde(default)]
     pub shuffle: Since<4, Option<Shuffle>>,
+    /// The requests that show what clients see during it.
+    #[serde(default)]
+    pub canary: Since<6, Option<Box<Canary>>>,
 }
 
 /// The order of a drill that executes one step at a time.
@@ -392,6 +396,10 @@ impl Drill {
     pub const EXPECT_STEP: &str = "expect";
     /// The step that waits for the end of the expected run.
     pub const RECOVERY_STEP: &str = "recovery";
+    /// The step that waits for the first success of the canary.
+    pub const CANARY_BEFORE_STEP: &str = "canary-before";
+    /// The step that waits until the canary succeeds again, and judges its requests.
+    pub const CANARY_AFTER_STEP: &str = "canary-after";
 
     /// The oldest cluster version that can run the drill.
     pub fn needs_version(&self) -> u32 {

@@ -79,6 +79,7 @@ static TEMPLATES: &[Builtin] = builtins! {
     "dns-weight": Address("server"), Other;
     "fault-cut": OwnHost, Other;
     "fault-disk-full": OwnHost, Other;
+    "fault-freeze": OwnHost, Other;
     "fault-kill": OwnHost, Other;
     "fault-load": OwnHost, Other;
     "fault-slow": OwnHost, Other;

@@ -2,6 +2,7 @@
 //! it.
 
 mod automation;
+mod canary;
 mod dataset;
 mod file;
 mod foreign_keys;
@@ -19,6 +20,7 @@ pub(crate) use automation::{
     DRILL, DRILL_OBJECTIVES, DRILL_SPEC, DURING, EXPECT, HOLD, NOTIFICATION, NOTIFICATION_SPEC, ONE_OF,
     SCHEDULE, STEADY, STOP_WHEN, THEN, TRIGGER, TRIGGER_SPEC, WHEN,
 };
+pub(crate) use canary::{DRILL_CANARY, SERVICE_CANARY};
 pub(crate) use dataset::{BEHIND, COPY, DATASET, DATASET_OBJECTIVES, DATASET_SPEC, RECOVERED_DATA};
 pub(crate) use file::{
     CLOCK, DEFAULTS, ISOLATES, LIMITS, METADATA, OBJECTIVES, PARAM, PLAN, REGION_LOSS, RULE, SPEC,

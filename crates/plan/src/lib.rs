@@ -20,6 +20,7 @@
 //! | Which copy of a dataset does a plan promote, and how often is it measured? | [`dataset`] |
 //! | What is a service, and which defaults does it supply? | [`service`] |
 //! | What is a managed service? Which plans are generated from its verbs? | [`managed`]; `check/automation/managed`, and the folder `drivers` |
+//! | What is a canary? | [`canary`]; `check/automation/canary` |
 //! | Which labels does a matcher of a trigger accept? | [`matcher`] |
 //! | When does a drill start, in its time zone? | [`schedule`] |
 //! | Which parameters may a run have? | [`params`]; [`rule`] for rules between them, [`open_number`] for numbers that come from them |
@@ -34,6 +35,7 @@
 //! | When does `--strict` fail? | `verdict` in the command line's `commands/plan/check` |
 
 pub mod automation;
+pub mod canary;
 mod catalogue;
 mod check;
 mod check_report;

@@ -160,6 +160,12 @@ impl Verb {
 }
 
 impl ManagedSide {
+    /// Its host and its port, if the file has both.
+    pub fn address(&self) -> Option<(&str, u16)> {
+        let host = self.values.get("host").filter(|host| !host.is_empty())?;
+        Some((host, self.values.get("port")?.parse().ok()?))
+    }
+
     /// The command that starts its keeper.
     pub fn keeper_command(&self, service: &str) -> String {
         let [host, port] = ["host", "port"].map(|name| self.values.get(name).map_or("", String::as_str));

@@ -10,6 +10,10 @@ use crate::reference::Template;
 pub const NOTHING_HAPPENED: i32 = 75;
 
 /// The kinds of faults, as step templates and agents' configurations name them.
+pub const FAULTS: &[&str] = &["cut", "slow", "load", "disk-full", "kill", "freeze"];
+
+#[doc(hidden)]
+#[deprecated(note = "use `FAULTS`, which has all kinds")]
 pub const FAULT_KINDS: [&str; 5] = ["cut", "slow", "load", "disk-full", "kill"];
 
 /// The resource of which every fault draws one unit.

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::automation::about::About;
+use crate::canary::Canary;
 use crate::managed::Managed;
 use crate::plan::{Command, Param, ParamKind, Plan};
 use crate::reference::Template;
@@ -45,6 +46,9 @@ pub struct Service {
     /// Its sides and verbs, if Baton keeps it serving. The other fields are derived from them.
     #[serde(default, with = "since_6")]
     pub managed: Option<Box<Managed>>,
+    /// The request that shows whether clients are served.
+    #[serde(default, with = "since_6")]
+    pub canary: Option<Box<Canary>>,
 }
 
 impl Service {

@@ -278,6 +278,13 @@ changes! {
     /// Services can have `sides`, and Baton keeps them serving.
     MANAGED_SERVICES = 6 => manages_services;
 
+    // Cluster version 6: clients.
+
+    /// Services and drills can have a canary, and outages and pages are recorded.
+    CANARIES = 6 => watches_clients;
+    /// A drill claims only what it has shown, in its reasons and as a proof.
+    SHOWN_EVIDENCE = 6 => limits_claims;
+
     // Cluster version 6: keepers.
 
     /// Keepers report why they cannot close a side or journal a permit, and the lease does not rely on them then.

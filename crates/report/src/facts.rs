@@ -1,9 +1,9 @@
 //! What a report says, in every format.
 
-use baton_client::view::Forecast;
+use baton_client::view::{Forecast, Message, Time};
 
 use crate::format::{format_promotion, or_dash, percentiles, span};
-use crate::{DataLoss, Line, Report, ReportEvent, footprint};
+use crate::{DataLoss, Line, Report, ReportEvent, footprint, format_receipt};
 
 /// The names of the facts and their values, in the order people read them.
 pub(super) fn facts(report: &Report) -> Vec<(&'static str, String)> {
@@ -19,6 +19,8 @@ pub(super) fn facts(report: &Report) -> Vec<(&'static str, String)> {
     if let Some(since_outage_ms) = report.since_outage_ms.filter(|_| report.recovered) {
         facts.push(("since the outage began", span(since_outage_ms)));
     }
+    let outages = report.context.outages.iter();
+    facts.extend(outages.map(|outage| ("outage", format!("{}: {}", outage.service, format_receipt(outage)))));
     facts.extend(report.data_loss.as_ref().map(|loss| ("data loss", data_loss(loss))));
     facts.extend(report.promotions.iter().map(|promotion| ("data", format_promotion(promotion))));
     if let Some(Forecast { p50_ms, p90_ms, .. }) = report.forecast {
@@ -78,6 +80,15 @@ pub(super) fn event_lists(report: &Report) -> Vec<(&'static str, Vec<String>)> {
     let render = |events: &[ReportEvent]| events.iter().map(render_event).collect();
     let mut lists =
         vec![("Decisions", render(&report.decisions)), ("Delays and problems", render(&report.troubles))];
+    let message = |Message { at, text, .. }: &Message| {
+        let ms = at.as_ms() - report.started_at.map_or(0, Time::as_ms);
+        let when = if ms < 0 { "before" } else { "after" };
+        format!("{at}, {} {when} the start: {text}", span(ms.unsigned_abs()))
+    };
+    lists.extend(
+        [("Alerts", &report.context.alerts), ("Pages", &report.context.pages)]
+            .map(|(title, all)| (title, all.iter().map(message).collect())),
+    );
     if !report.notes.is_empty() {
         lists.push(("Notes", render(&report.notes)));
     }
@@ -95,3 +106,10 @@ pub const QUESTIONS: [&str; 5] = [
     "What was done by hand that the plan could do?",
     "What would have happened if one more thing had failed?",
 ];
+
+/// The last question of the review. Reports before 0.6.0 lack it.
+pub const ALERT_QUESTION: &str = "Which alerts and pages came too late, were missing, or were needless?";
+
+pub(super) fn questions() -> impl Iterator<Item = &'static str> {
+    QUESTIONS.into_iter().chain([ALERT_QUESTION])
+}

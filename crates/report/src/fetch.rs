@@ -29,7 +29,12 @@ pub async fn fetch_report(
         let Some(next) = next else { break };
         filter.after = next;
     }
-    let report = Report::of(&plan, &view, &events);
+    let context = match client.get_run_context(run).await {
+        // An older coordinator does not know the request.
+        Err(Error::Other(_)) => Default::default(),
+        context => context?,
+    };
+    let report = Report { context, ..Report::of(&plan, &view, &events) };
     Ok((view, report))
 }
 

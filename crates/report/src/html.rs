@@ -4,9 +4,9 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
-use crate::facts::{QUESTIONS, event_lists, facts, footprints};
+use crate::facts::{event_lists, facts, footprints, questions};
 use crate::format::{or_dash, span};
-use crate::{Line, Report};
+use crate::{Line, Report, plot};
 
 const STYLE: &str = "
 :root { color-scheme: light dark; --line: #8884; --bar: #3a7bd5; --late: #c0392b; }
@@ -15,6 +15,8 @@ h1, h2 { line-height: 1.2; } h2 { margin-top: 2.5rem; }
 table { border-collapse: collapse; width: 100%; } td, th { border-bottom: 1px solid var(--line); padding: .3rem .6rem .3rem 0; text-align: left; vertical-align: top; }
 .time { position: relative; min-width: 12rem; } .time span { position: absolute; top: .6rem; height: .8rem; min-width: 2px; background: var(--bar); }
 .time span.decides { outline: 2px solid var(--late); }
+.plot .time { width: 70%; } .plot .end { float: right; } .plot span { print-color-adjust: exact; }
+.time span.success { background: #2e9d5b; } .time span.fault { background: #e08a00; } .time span.failure { background: var(--late); top: .85rem; height: .3rem; }
 .day { white-space: nowrap; }
 img { max-width: 100%; }
 pre { white-space: pre-wrap; overflow-wrap: anywhere; border-left: 3px solid var(--line); padding-left: .8rem; }
@@ -56,6 +58,7 @@ pub fn page(report: &Report, graph: &str) -> String {
     let content = html! {
         h1 { (title) }
         (fact_table(&facts))
+        (plot::markup(report))
         h2 { "Dependencies" }
         p { img alt="The steps as a graph; the table below has the same steps." src=(graph); }
         h2 { "Steps" }
@@ -77,7 +80,7 @@ pub fn page(report: &Report, graph: &str) -> String {
         }
         h2 { "Review" }
         p { "This review is about the system, not about people." }
-        @for question in QUESTIONS { h3 { (question) } div.answer contenteditable {} }
+        @for question in questions() { h3 { (question) } div.answer contenteditable {} }
         h2 { "Actions" }
         table {
             (headings(&["what", "owner", "until", "done"]))

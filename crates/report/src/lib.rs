@@ -6,10 +6,12 @@
 //! | Which requests does it take? | `fetch` |
 //! | How much data did a run lose? | `data_loss` |
 //! | What does a report say to people? | `facts`; [`html`], [`markdown`] |
+//! | What is the receipt of an outage? How are the requests of a drill drawn? | `clients`; [`plot`] |
 //! | Does a plan meet its objectives? | `practice`, `trend`; `status` |
 //! | What does a printed runbook say? | [`runbook`] |
 //! | How are times and sizes written? | [`mod@format`], [`footprint`] |
 
+mod clients;
 mod data_loss;
 mod facts;
 mod fetch;
@@ -17,24 +19,26 @@ pub mod footprint;
 pub mod format;
 pub mod html;
 pub mod markdown;
+pub mod plot;
 mod practice;
 pub mod runbook;
 mod status;
 mod trend;
 
 use baton_client::view::{
-    Direction, Event, EventKind, Footprint, Forecast, Mode, RunStatus, RunView, StepKind, StepStatus,
-    StepView, Time,
+    Direction, Event, EventKind, Footprint, Forecast, Mode, RunContext, RunStatus, RunView, StepKind,
+    StepStatus, StepView, Time,
 };
 use baton_plan::Plan;
 use schemars::JsonSchema;
 use serde::Serialize;
 
+pub use clients::{format_availability, format_receipt};
 pub use data_loss::{DataLoss, loss_ms, measures_loss};
-pub use facts::QUESTIONS;
+pub use facts::{ALERT_QUESTION, QUESTIONS};
 pub use fetch::{fetch_report, parse_plan};
 pub use practice::{Forecasts, Practice, StepHistory};
-pub use status::{day, status_page};
+pub use status::{day, status_page, status_page_with};
 
 /// The facts about one run.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -66,7 +70,7 @@ pub struct Report {
     pub recovered: bool,
     /// How long the recovery took.
     pub recovery_ms: u64,
-    /// The same time since the start of the outage, if a trigger started the run.
+    /// The same time since the start of the outage, if the run began during one.
     pub since_outage_ms: Option<u64>,
     /// `None` without a recovery point objective.
     pub data_loss: Option<DataLoss>,
@@ -97,6 +101,9 @@ pub struct Report {
     /// What happened while the run continued without it.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub alarms: Vec<ReportEvent>,
+    /// What happened around it.
+    #[serde(flatten)]
+    pub context: RunContext,
     /// The records of the timeline, each as JSON, so that anybody can check them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub timeline: Vec<String>,
@@ -209,6 +216,7 @@ impl Report {
             notes: matching(&|event| event.kind() == EventKind::NoteAdded),
             troubles: matching(&|event| is_trouble(event.kind())),
             alarms: matching(&|event| run.alarms.contains(&event.text)),
+            context: RunContext::default(),
             timeline: events.iter().filter_map(|event| event.record.clone()).collect(),
         }
     }

@@ -2,15 +2,20 @@
 
 use std::fmt::Write as _;
 
-use crate::facts::{QUESTIONS, event_lists, facts, footprints};
+use crate::facts::{event_lists, facts, footprints, questions};
 use crate::format::{or_dash, span};
-use crate::{Line, Report};
+use crate::{Line, Report, plot};
 
 /// Renders the report.
 pub fn text(report: &Report) -> String {
     let mut page = format!("# Report of {}\n\n| | |\n|---|---|\n", escape_markdown(&report.run));
     for (name, value) in facts(report) {
         let _ = writeln!(page, "| {name} | {} |", escape_markdown(&value));
+    }
+    let plot = plot::text(report);
+    if !plot.is_empty() {
+        page += "\n## Requests\n\n";
+        page.extend(plot.lines().map(|line| format!("    {line}\n")));
     }
     let path: Vec<_> = report.critical_path.iter().map(|step| escape_markdown(step)).collect();
     let _ = write!(page, "\n## Critical path\n\n{}\n", path.join(" → "));
@@ -34,7 +39,7 @@ pub fn text(report: &Report) -> String {
         page += if events.is_empty() { "None.\n" } else { "" };
     }
     page += "\n## Review\n\nThis review is about the system, not about people.\n";
-    for question in QUESTIONS {
+    for question in questions() {
         let _ = write!(page, "\n**{question}**\n\n\n");
     }
     page + "\n## Actions\n\n| what | owner | until | done |\n|---|---|---|---|\n| | | | |\n| | | | |\n"

@@ -88,9 +88,9 @@ impl Practice {
     pub fn of(plan: &Plan, runs: &[RunView], now: Time) -> Practice {
         let counted = runs.iter().filter(|run| run.missed_fault.is_none());
         let passed: Vec<_> = counted.clone().filter(|run| is_success(run)).collect();
-        // The time of a stand-in says nothing about a recovery, so such a drill counts only against its plan.
+        // A drill with a stand-in or without a step says nothing about the time of a recovery, so it counts only against its plan.
         let counted = counted.filter(|run| {
-            run.coverage.is_none_or(|coverage| coverage.stand_ins == 0)
+            run.coverage.is_none_or(|coverage| coverage.stand_ins == 0) && !leaves_steps_out(plan, run)
                 || !is_success(run)
                 || run.drill_verdict(span).0 == Verdict::Failed
         });
@@ -175,6 +175,23 @@ impl Practice {
     pub fn unexercised_steps(&self) -> impl Iterator<Item = &StepHistory> {
         self.steps.iter().filter(|step| step.last_run.is_none() && step.last_drill.is_none())
     }
+}
+
+/// Whether it is a drill that has skipped a step which a real run would do.
+fn leaves_steps_out(plan: &Plan, run: &RunView) -> bool {
+    let is_only_real = |step: &StepView| {
+        let has = |mode: &str| step.modes.iter().any(|own| own == mode);
+        has("graceful") && has("ungraceful") && !has("drill")
+            || plan
+                .steps
+                .iter()
+                .any(|own| own.name == step.step && own.isolates.0.is_some() && has_mode(own, run))
+    };
+    run.drill && run.steps.iter().any(|step| step.status() == StepStatus::Skipped && is_only_real(step))
+}
+
+fn has_mode(step: &baton_plan::plan::Step, run: &RunView) -> bool {
+    step.modes.is_empty() || step.modes.iter().any(|mode| mode.word() == run.mode)
 }
 
 /// Undoing a drill is a part of the exercise. A person who undoes a real run may have found it wrong.

@@ -1,14 +1,25 @@
 //! The page that tells others which recovery objectives there are, and whether they are met. It names no steps and no people.
 
-use baton_client::view::Time;
+use baton_client::view::{Service, Time};
 use maud::html;
 
-use crate::Practice;
 use crate::format::{or_dash, span};
 use crate::html::{document, headings};
+use crate::{Practice, format_availability};
 
 /// The page, with the name and the record of each plan.
 pub fn status_page<'a>(plans: impl Iterator<Item = (&'a str, &'a Practice)>, now: Time) -> String {
+    status_page_with(plans, &[], now)
+}
+
+/// The same with the measured availability of services.
+pub fn status_page_with<'a>(
+    plans: impl Iterator<Item = (&'a str, &'a Practice)>,
+    services: &[Service],
+    now: Time,
+) -> String {
+    let measured =
+        Vec::from_iter(services.iter().filter_map(|service| Some((service, service.availability?))));
     let title = "Recovery objectives";
     let content = html! {
         h1 { (title) }
@@ -26,6 +37,22 @@ pub fn status_page<'a>(plans: impl Iterator<Item = (&'a str, &'a Practice)>, now
                     td { (or_dash(practice.worst_loss())) }
                     td.day { (day(practice.last_run.max(practice.last_drill.filter(|_| practice.runs > 0)))) }
                     td { (state(practice)) }
+                }
+            }
+        }
+        @if !measured.is_empty() {
+            h2 { "Measured availability" }
+            table {
+                (headings(&["service", "available", "down for", "since", "measured by"]))
+                @for (service, availability) in measured {
+                    "\n"
+                    tr {
+                        th scope="row" { (service.name) }
+                        td { (format_availability(availability)) }
+                        td { (span(availability.down_ms)) }
+                        td.day { (day(Some(availability.since))) }
+                        td { (if service.canary.is_empty() { "Baton's own checks" } else { "a client's requests" }) }
+                    }
                 }
             }
         }

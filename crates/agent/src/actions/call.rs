@@ -1,5 +1,7 @@
 //! What every native action gets: its parameters, its attempt, and the last check before it acts.
 
+use std::path::Path;
+
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
@@ -8,6 +10,7 @@ use crate::attempt::{Action, Assignment, Call};
 use crate::attempt_dir::AttemptDir;
 use crate::lease::Deadline;
 use crate::os::host::{boot_id, boottime_ns};
+use crate::secret::Secrets;
 use crate::{query, secret};
 
 /// One native action and its attempt.
@@ -44,16 +47,12 @@ impl NativeCall {
             Action::Until { question, .. } => (question, true),
             other => return Err(format!("{other:?} is not a native action")),
         };
-        let Call::Native { kind, asked } = call else {
-            return Err("a process is not a native action".into());
-        };
-        let params = serde_json::from_str(&asked)
-            .map_err(|error| format!("the request is not valid JSON: {error}"))?;
+        let (kind, params) = kind_and_params(&call, |name| std::env::var(name).ok())?;
         let purpose = environment.get(query::PURPOSE).map(String::as_str);
         Ok(NativeCall {
             attempt: attempt.clone(),
             kind,
-            params: secret::fill_in(params, |name| std::env::var(name).ok())?,
+            params,
             is_question: probe || waits || purpose.is_some_and(|purpose| purpose != "perform"),
             only_connects: purpose == Some("connect"),
             is_read_only: environment.contains_key(query::READ_ONLY),
@@ -61,6 +60,26 @@ impl NativeCall {
             token: key.token,
             request_id: environment.get("BATON_REQUEST_ID").cloned(),
             lasts_ms,
+        })
+    }
+
+    /// The request of a canary, which belongs to no attempt.
+    pub(super) fn of_canary(call: &Call, secrets: &Secrets, origin: &str) -> Result<NativeCall, String> {
+        let value = |name: &str| {
+            secrets.variables().iter().find(|(own, _)| own == name).map(|(_, value)| value.clone())
+        };
+        let (kind, params) = kind_and_params(call, value)?;
+        Ok(NativeCall {
+            attempt: AttemptDir::at(Path::new("")),
+            kind,
+            params,
+            is_question: false,
+            only_connects: false,
+            is_read_only: false,
+            origin: origin.to_owned(),
+            token: 0,
+            request_id: None,
+            lasts_ms: None,
         })
     }
 
@@ -85,6 +104,16 @@ impl NativeCall {
         }
         Ok(())
     }
+}
+
+/// `secret` gives the value of a secret's variable.
+fn kind_and_params(call: &Call, secret: impl Fn(&str) -> Option<String>) -> Result<(String, Value), String> {
+    let Call::Native { kind, asked } = call else {
+        return Err("a process is not a native action".into());
+    };
+    let params =
+        serde_json::from_str(asked).map_err(|error| format!("the request is not valid JSON: {error}"))?;
+    Ok((kind.clone(), secret::fill_in(params, secret)?))
 }
 
 /// Runs a future on a runtime of this thread.

@@ -2,9 +2,10 @@
 //! so there is no code that reverts one.
 //!
 //! `network` cuts and delays traffic with the rules of `os/nftables`, `load` occupies processors and memory, `disk` fills a
-//! file system, and `kill` ends a process.
+//! file system, `kill` ends a process, and `freeze` holds it.
 
 mod disk;
+mod freeze;
 mod kill;
 mod load;
 mod network;
@@ -71,6 +72,7 @@ pub(super) fn perform(params: &Params, call: &NativeCall) -> Result<ActionResult
         "disk-full" => Some(disk::fill(params, call.attempt.path())?),
         "load" => load::start(params).map(|()| None)?,
         "kill" => kill::send_signal(params).map(|()| None)?,
+        "freeze" => freeze::hold(params).map(|()| None)?,
         other => {
             return Err(format!("this agent knows no fault `{other}`; is it older than the coordinators?"));
         }
@@ -80,6 +82,7 @@ pub(super) fn perform(params: &Params, call: &NativeCall) -> Result<ActionResult
         return Ok(ActionResult::Failed(format!("cannot record that the fault is in place: {error}")));
     }
     while boottime_ns() < until_ns {
+        freeze::release_dead();
         thread::sleep(CLOCK_INTERVAL);
     }
     Ok(ActionResult::done([]))

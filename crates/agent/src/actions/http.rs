@@ -1,6 +1,8 @@
 //! `http`: one request. If it could not be sent, nothing happened. If it was sent and the server did not answer, the
 //! outcome is unknown.
 
+mod kept;
+
 use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime};
 
@@ -16,7 +18,9 @@ use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::{Instant, timeout_at};
 
+pub(super) use self::kept::Kept;
 use super::call::{NativeCall, block_on};
+use super::canary::RequestError;
 use super::result::{ActionOutput, ActionResult, write_outputs};
 use super::stream::{Stream, connect_tcp};
 use super::tls::{self, Tls};
@@ -81,14 +85,10 @@ pub(super) fn perform(params: Http, call: &NativeCall) -> ActionResult {
 fn ignore_failure(answer: ActionResult) -> ActionResult {
     let (mut success, arrived) = match answer {
         ActionResult::Done(success) => (success, true),
-        ActionResult::Failed(why)
-        | ActionResult::NothingHappened(why)
-        | ActionResult::Unknown(why)
-        | ActionResult::TimedOut(why)
-        | ActionResult::TimedOutWithoutEffect(why) => {
-            (ActionOutput { outputs: Vec::new(), text: format!("{why}\n") }, false)
-        }
         ActionResult::NotStarted(why) => return ActionResult::NotStarted(why),
+        failure => {
+            (ActionOutput { outputs: Vec::new(), text: format!("{}\n", failure.into_reason()) }, false)
+        }
     };
     success.outputs.push(("delivered".into(), arrived.to_string()));
     ActionResult::Done(success)
@@ -96,12 +96,7 @@ fn ignore_failure(answer: ActionResult) -> ActionResult {
 
 async fn request(params: &Http, call: &NativeCall) -> Result<ActionResult, ActionResult> {
     let nothing = ActionResult::NothingHappened;
-    let uri: Uri = params
-        .url
-        .trim_start_matches('\u{feff}')
-        .trim()
-        .parse()
-        .map_err(|error| nothing(format!("`{}`: {error}", params.url)))?;
+    let uri = params.uri().map_err(nothing)?;
     let mut request = params.build_request(&uri, call).map_err(nothing)?;
     let deadline = Instant::now() + Duration::from_millis(params.timeout);
     let connected = timeout_at(deadline, connect(&uri, &params.tls, &mut request)).await;
@@ -111,7 +106,7 @@ async fn request(params: &Http, call: &NativeCall) -> Result<ActionResult, Actio
             params.url, params.timeout
         ))
     };
-    let mut sender = connected.map_err(late)?.map_err(nothing)?;
+    let mut sender = connected.map_err(late)?.map_err(|error| nothing(error.into_reason()))?;
     if call.only_connects {
         return Ok(ActionResult::done([]));
     }
@@ -158,25 +153,27 @@ async fn connect(
     uri: &Uri,
     tls: &Tls,
     request: &mut Request<Full<Bytes>>,
-) -> Result<SendRequest<Full<Bytes>>, String> {
-    let host = uri.host().ok_or("the address names no host")?.trim_matches(['[', ']']);
+) -> Result<SendRequest<Full<Bytes>>, RequestError> {
+    use RequestError::{Refused, Unserved};
+    let host =
+        uri.host().ok_or_else(|| Refused("the address names no host".into()))?.trim_matches(['[', ']']);
     let is_tls = match uri.scheme_str() {
         Some("https") => true,
         Some("http") => false,
-        _ => return Err("the address is neither http nor https".into()),
+        _ => return Err(Refused("the address is neither http nor https".into())),
     };
     let port = uri.port_u16().unwrap_or(if is_tls { 443 } else { 80 });
-    let mut stream: Stream = match Proxy::find(uri)? {
-        Some(proxy) => Box::new(proxy.connect(request).await?),
+    let mut stream: Stream = match Proxy::find(uri).map_err(Refused)? {
+        Some(proxy) => Box::new(proxy.connect(request).await.map_err(Unserved)?),
         None => connect_tcp(host, port)
             .await
-            .map_err(|error| format!("{host}:{port} cannot be reached: {error}"))?,
+            .map_err(|error| Unserved(format!("{host}:{port} cannot be reached: {error}")))?,
     };
     if is_tls {
-        stream = tls::connect(tls, host, stream).await?;
+        stream = tls::connect(tls, host, stream).await.map_err(Refused)?;
     }
     let (sender, connection) =
-        http1::handshake(TokioIo::new(stream)).await.map_err(|error| error.to_string())?;
+        http1::handshake(TokioIo::new(stream)).await.map_err(|error| Unserved(error.to_string()))?;
     // If the connection breaks, the request fails too, so this result is not needed.
     tokio::spawn(connection);
     Ok(sender)
@@ -191,6 +188,11 @@ struct ReceivedResponse {
 }
 
 impl Http {
+    fn uri(&self) -> Result<Uri, String> {
+        let url = self.url.trim_start_matches('\u{feff}').trim();
+        url.parse().map_err(|error| format!("`{}`: {error}", self.url))
+    }
+
     fn build_request(&self, uri: &Uri, call: &NativeCall) -> Result<Request<Full<Bytes>>, String> {
         let method = Method::from_bytes(self.method.as_bytes()).map_err(|error| error.to_string())?;
         if uri.path().split('/').any(hides_dot_segment) {

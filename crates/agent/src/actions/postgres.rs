@@ -12,12 +12,14 @@ use super::result::{ActionOutput, ActionResult, Failure};
 use crate::attempt::Cause;
 use connection::{cause_of, describe_error};
 use execution::{ExecutionError, Rows};
+pub(super) use kept::Kept;
 use meaning::SqlOutcome;
 use params::Postgres;
 use text::RollbackSafety;
 
 mod connection;
 mod execution;
+mod kept;
 mod meaning;
 mod params;
 mod stream;
@@ -34,7 +36,7 @@ pub(super) fn perform(params: Postgres, call: &NativeCall) -> ActionResult {
 
 impl Postgres {
     async fn connect_and_execute(&self, call: &NativeCall) -> Result<ActionResult, ActionResult> {
-        let (nothing, server) = (ActionResult::NothingHappened, self.server_label());
+        let server = self.server_label();
         let text = text::read(&self.sql);
         let connecting = self.connect(call, text.fits_in_transaction);
         let connected = timeout(Duration::from_millis(self.connect_timeout), connecting).await;
@@ -44,7 +46,8 @@ impl Postgres {
                 self.connect_timeout
             ))
         };
-        let session = connected.map_err(late)?.map_err(nothing)?;
+        let session =
+            connected.map_err(late)?.map_err(|error| ActionResult::NothingHappened(error.into_reason()))?;
         if call.only_connects {
             return Ok(ActionResult::done([]));
         }

@@ -118,6 +118,19 @@ impl ActionResult {
         ActionResult::done([("already", "true".to_owned())])
     }
 
+    /// Why it has not succeeded.
+    pub(crate) fn into_reason(self) -> String {
+        match self {
+            ActionResult::Done(_) => String::new(),
+            ActionResult::Failed(why)
+            | ActionResult::NothingHappened(why)
+            | ActionResult::Unknown(why)
+            | ActionResult::NotStarted(why)
+            | ActionResult::TimedOut(why)
+            | ActionResult::TimedOutWithoutEffect(why) => why,
+        }
+    }
+
     /// Writes the outputs to the file, prints the reason to stderr, and returns the exit code.
     pub(crate) fn finish(self, output: &Path) -> i32 {
         let (code, reason) = match self {

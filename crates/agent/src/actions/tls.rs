@@ -1,7 +1,10 @@
 //! TLS connections. A server needs a certificate of an authority that the host trusts, or of the one that the step
 //! names.
 
+use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName};
@@ -33,12 +36,27 @@ impl Tls {
 pub(super) async fn connect(tls: &Tls, host: &str, stream: Stream) -> Result<Stream, String> {
     let name = ServerName::try_from(host.to_owned());
     let name = name.map_err(|_| format!("`{host}` cannot be the name in a certificate"))?;
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
-    let config = config.map_err(|error| error.to_string())?;
-    let config = config.with_root_certificates(roots(tls)?).with_no_client_auth();
-    let secured = TlsConnector::from(Arc::new(config)).connect(name, stream).await;
+    let secured = TlsConnector::from(config(tls)?).connect(name, stream).await;
     Ok(Box::new(secured.map_err(|error| format!("the TLS handshake with {host} failed: {error}"))?))
+}
+
+/// Canaries connect often, and reading the authorities of a host takes long.
+fn config(tls: &Tls) -> Result<Arc<ClientConfig>, String> {
+    const LIFETIME: Duration = Duration::from_secs(60);
+    type Configs = BTreeMap<Option<String>, (Instant, Arc<ClientConfig>)>;
+    thread_local!(static KEPT: RefCell<Configs> = RefCell::default());
+    KEPT.with_borrow_mut(|kept| {
+        kept.retain(|_, (made, _)| made.elapsed() < LIFETIME);
+        if let Some((_, config)) = kept.get(&tls.ca) {
+            return Ok(Arc::clone(config));
+        }
+        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
+        let config = config.map_err(|error| error.to_string())?;
+        let config = Arc::new(config.with_root_certificates(roots(tls)?).with_no_client_auth());
+        kept.insert(tls.ca.clone(), (Instant::now(), Arc::clone(&config)));
+        Ok(config)
+    })
 }
 
 fn roots(tls: &Tls) -> Result<RootCertStore, String> {

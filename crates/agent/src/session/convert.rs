@@ -1,6 +1,7 @@
 //! Converts between the agent's types and the messages of `agent.proto`.
 
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use baton_api as wire;
 use baton_api::action::Action as WireAction;
@@ -10,6 +11,7 @@ use baton_api::{FromAgent, ToAgent};
 
 use super::{AgentIdentity, ToLeader};
 use crate::attempt::{Action, Assignment, Call, Cause, FOOTPRINT, Key, MISSING_OUTPUTS, Outcome, Report};
+use crate::canary::{Order, Orders};
 use crate::drill_marks::Mark;
 use crate::footprint::Footprint;
 use crate::journal::Owner;
@@ -36,6 +38,7 @@ pub(crate) enum FromLeader {
         news: Routes,
         is_complete: bool,
     },
+    Canaries(Orders),
 }
 
 pub(super) fn hello(identity: &AgentIdentity, owner: Option<&Owner>, starts: bool) -> FromAgent {
@@ -60,6 +63,7 @@ pub(super) fn hello(identity: &AgentIdentity, owner: Option<&Owner>, starts: boo
         starts,
         answers_queries: true,
         serves_routes: identity.routes.is_some(),
+        sends_canaries: identity.canaries.is_some(),
         leaving: identity.drain.has_begun(),
     }))
 }
@@ -98,6 +102,10 @@ pub(super) fn query_answer(question: u64, report: Report) -> FromAgent {
     wrap(Up::QueryAnswer(wire::QueryAnswer { question, outcome, exit_code, message, outputs }))
 }
 
+pub(super) fn canary_reports(reports: wire::CanaryReports) -> FromAgent {
+    wrap(Up::CanaryReports(reports))
+}
+
 fn wrap(message: Up) -> FromAgent {
     FromAgent { message: Some(message) }
 }
@@ -128,21 +136,39 @@ pub(crate) fn from_wire(message: ToAgent) -> Result<FromLeader, String> {
                 is_complete,
             });
         }
-        Down::Query(wire::Query { question, action, environment, timeout_ms }) => {
-            let call = match action.and_then(|action| action.action) {
-                Some(WireAction::Command(wire::Command { argv, secrets })) => Call::Process { argv, secrets },
-                Some(WireAction::Native(native)) => native_from_wire(native),
-                _ => {
-                    return Err(
-                        "a query has an action that this agent does not know; upgrade the agent".into()
-                    );
-                }
-            };
-            let query = query::assignment(Action::Call(call), environment, timeout_ms);
-            return Ok(FromLeader::Query(question, query));
+        Down::Query(query) => return Ok(FromLeader::Query(query.question, query_from_wire(query)?)),
+        Down::Canaries(wire::Canaries { names, changed }) => {
+            let changed = changed.into_iter().map(canary_from_wire).collect::<Result<_, _>>()?;
+            return Ok(FromLeader::Canaries((names, changed)));
         }
         Down::Welcome(_) => return Err("a second welcome".into()),
     }))
+}
+
+fn query_from_wire(
+    wire::Query { action, environment, timeout_ms, .. }: wire::Query,
+) -> Result<Assignment, String> {
+    let call = match action.and_then(|action| action.action) {
+        Some(WireAction::Command(wire::Command { argv, secrets })) => Call::Process { argv, secrets },
+        Some(WireAction::Native(native)) => native_from_wire(native),
+        _ => return Err("a query has an action that this agent does not know; upgrade the agent".into()),
+    };
+    Ok(query::assignment(Action::Call(call), environment, timeout_ms))
+}
+
+fn canary_from_wire(canary: wire::Canary) -> Result<Order, String> {
+    let wire::Canary { name, targets, interval_ms, is_drill, successors, sender, revision } = canary;
+    let targets = targets.into_iter().map(|(target, query)| Ok((target, query_from_wire(query)?)));
+    let interval = Duration::from_millis(interval_ms.clamp(1, u32::MAX.into()));
+    Ok(Order {
+        name,
+        revision,
+        sender,
+        targets: targets.collect::<Result<_, String>>()?,
+        interval,
+        is_drill,
+        successors,
+    })
 }
 
 fn assignment_from_wire(assignment: wire::Assignment) -> Result<Assignment, String> {

@@ -11,7 +11,7 @@ use baton_identity::folder::Folder;
 use baton_identity::invitation::Invitation;
 use baton_identity::name::Name;
 use baton_identity::renewal::enroll;
-use baton_plan::native::FAULT_KINDS;
+use baton_plan::native::FAULTS;
 use clap::Subcommand;
 use tokio::time::{sleep, timeout};
 
@@ -138,7 +138,7 @@ struct StartArgs {
     #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
     secrets: Vec<String>,
     /// Faults that drills may inject on this host [default: none]
-    #[arg(long, value_name = "KIND,…", value_delimiter = ',', value_parser = FAULT_KINDS)]
+    #[arg(long, value_name = "KIND,…", value_delimiter = ',', value_parser = clap::builder::PossibleValuesParser::new(FAULTS))]
     faults: Option<Vec<String>>,
     /// A TOML file with `slots`, the lists `secrets` and `faults`, and a table `labels`; flags override it
     #[arg(long, value_name = "FILE")]
@@ -357,8 +357,8 @@ fn read_settings(file: &Path) -> Result<Settings, Failure> {
     {
         return wrong(format!("`{name}` cannot be the name of a label"));
     }
-    if let Some(kind) = settings.faults.iter().find(|kind| !FAULT_KINDS.contains(&kind.as_str())) {
-        return wrong(format!("there is no fault `{kind}`; the faults are {}", FAULT_KINDS.join(", ")));
+    if let Some(kind) = settings.faults.iter().find(|kind| !FAULTS.contains(&kind.as_str())) {
+        return wrong(format!("there is no fault `{kind}`; the faults are {}", FAULTS.join(", ")));
     }
     Ok(settings)
 }

@@ -3,14 +3,14 @@
 mod practice;
 mod reviews;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::time::Duration;
 
 use baton_client::Client;
-use baton_client::view::{RunStatus, Time};
+use baton_client::view::{Availability, RunStatus, Time};
 use baton_plan::Plan;
-use baton_report::{Practice, day, status_page};
+use baton_report::{Practice, day, format_availability, status_page_with};
 use clap::{Subcommand, ValueEnum};
 use serde::Serialize;
 
@@ -80,6 +80,8 @@ enum Page {
 #[derive(Debug, Serialize)]
 struct Report {
     plans: Vec<Line>,
+    /// By service.
+    availability: BTreeMap<String, Availability>,
     /// Services of the inventory that no plan covers.
     #[serde(skip_serializing_if = "Option::is_none")]
     uncovered: Option<Vec<String>>,
@@ -120,12 +122,19 @@ async fn objectives(arguments: ObjectivesArgs) -> Result<Exit, Failure> {
     }
     plans.sort_by_key(|line| (line.practice.median_ms.is_some(), line.plan.clone()));
     let is_open = |service: &String| !covered.contains(&service.to_lowercase());
-    let report =
-        Report { plans, uncovered: services.map(|services| services.into_iter().filter(is_open).collect()) };
+    // A coordinator before 0.4.0 has no services.
+    let measured = client.list_services(false).await.map(|list| list.services).unwrap_or_default();
+    let availability =
+        measured.iter().filter_map(|one| Some((one.name.clone(), one.availability?))).collect();
+    let report = Report {
+        plans,
+        availability,
+        uncovered: services.map(|services| services.into_iter().filter(is_open).collect()),
+    };
     match page {
         Some(Page::Html) => {
             let plans = report.plans.iter().map(|line| (line.plan.as_str(), &line.practice));
-            output::write(&status_page(plans, now()))?;
+            output::write(&status_page_with(plans, &measured, now()))?;
         }
         None => _ = output::print(&report, query.output)?,
     }
@@ -194,7 +203,7 @@ impl Report {
         let unproven = judged.filter_map(|Line { plan, practice, .. }| {
             Some(match (practice.runs, practice.unproven_version) {
                 (0, _) if practice.last_run.or(practice.last_drill).is_some() => {
-                    format!("no run of plan {plan} that is still kept has proven its objective; drills with stand-ins do not count")
+                    format!("no run of plan {plan} that is still kept has proven its objective; drills that replace or leave out steps do not count")
                 }
                 (0, _) => format!("plan {plan} has never proven its objective"),
                 _ if !practice.latest_met => format!("plan {plan} did not meet its objective the last time"),
@@ -245,6 +254,10 @@ impl Report {
                 let from = day(Some(at));
                 let _ = writeln!(text, "{plan}: misses its objective from {from} if the trend continues");
             }
+        }
+        for (service, availability) in &self.availability {
+            let (share, since) = (format_availability(*availability), day(Some(availability.since)));
+            let _ = writeln!(text, "service {service} was available for {share} of the time since {since}");
         }
         if let Some(uncovered) = self.uncovered.as_ref().filter(|uncovered| !uncovered.is_empty()) {
             let _ = writeln!(text, "no plan covers: {}", uncovered.join(", "));

@@ -1,7 +1,7 @@
 //! Formats the results of drills.
 
 use baton_client::view::{
-    Coverage, Direction, DisabledBy, Firing, Outcome, RunView, StepKind, StepView, Time, Verdict,
+    CanaryLane, Coverage, Direction, DisabledBy, Firing, Outcome, RunView, StepKind, StepView, Time, Verdict,
 };
 use serde::Serialize;
 
@@ -27,7 +27,21 @@ pub(crate) struct DrillReport {
     gap_ms: Option<u64>,
     #[serde(flatten)]
     comparison: Option<Comparison>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    canary: Option<Requests>,
     steps: Vec<StepTime>,
+}
+
+/// What the canary of a drill has seen. The figures are missing if the drill has not reached its end.
+#[derive(Debug, Serialize)]
+struct Requests {
+    gap_ms: Option<u64>,
+    overlap_ms: Option<u64>,
+    acknowledged: Option<u64>,
+    missing: Option<u64>,
+    lanes: Vec<CanaryLane>,
+    #[serde(skip)]
+    plot: String,
 }
 
 /// A shuffled drill, compared with an ordinary run.
@@ -87,6 +101,7 @@ impl DrillReport {
             coverage: run.coverage,
             gap_ms,
             comparison: None,
+            canary: None,
             steps: steps.map(step).collect(),
         }
     }
@@ -98,6 +113,14 @@ impl DrillReport {
             compared_with: ordinary.map(|run| run.run.clone()),
             suspects: ordinary.map(|run| suspects::find(shuffled, run)).unwrap_or_default(),
         });
+    }
+
+    /// Adds the requests of the canary. `step` has judged them.
+    pub(crate) fn add_requests(&mut self, step: &StepView, report: baton_report::Report) {
+        let [gap_ms, overlap_ms, acknowledged, missing] = ["gap_ms", "overlap_ms", "acknowledged", "missing"]
+            .map(|name| step.outputs.get(name)?.parse().ok());
+        let (plot, lanes) = (baton_report::plot::text(&report), report.context.canary);
+        self.canary = Some(Requests { gap_ms, overlap_ms, acknowledged, missing, lanes, plot });
     }
 
     pub(crate) fn exit(&self) -> Exit {
@@ -137,8 +160,14 @@ impl Data for DrillReport {
             self.comparison.as_ref().map(|comparison| comparison.render(self.verdict)).unwrap_or_default();
         let table = table.column("REASON", |step| step.reason.as_deref().unwrap_or_default());
         let (verdict, took) = (self.verdict.word(), span(self.recovery_ms));
+        let plot = self
+            .canary
+            .as_ref()
+            .filter(|one| !one.plot.is_empty())
+            .map(|one| format!("{}\n", one.plot))
+            .unwrap_or_default();
         format!(
-            "drill {} {verdict}{because}\nrecovery {took}{objective}\n\n{}{comparison}",
+            "drill {} {verdict}{because}\nrecovery {took}{objective}\n\n{plot}{}{comparison}",
             self.run,
             table.text()
         )

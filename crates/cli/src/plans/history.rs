@@ -111,7 +111,7 @@ pub(crate) async fn past_run(client: &Client, plan: &str, run: &str) -> Result<O
 
 /// The run of a registered drill as a run of the plan that it practised.
 pub(crate) fn without_drill_checks(mut run: RunView, plan: &str) -> RunView {
-    if run.kind == RunKind::Drill {
+    if run.kind == RunKind::Drill && run.plan != plan {
         run.plan_version = run.children.get(plan).copied().unwrap_or_default();
         let of_plan = |mut step: StepView| {
             step.step = step.step.strip_prefix(Drill::PLAN_STEP)?.strip_prefix('/')?.to_owned();

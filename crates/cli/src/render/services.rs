@@ -3,11 +3,12 @@
 use std::fmt::Write as _;
 
 use baton_client::view::{Service, ServiceDetails, ServiceLimits, ServiceList, ServiceState};
+use baton_report::{format_availability, format_receipt};
 use owo_colors::Style;
 use serde::Serialize;
 
 use super::readiness::{finding, row, statement};
-use super::{Cell, Table, or_dash, printable};
+use super::{Cell, Table, or_dash, printable, span};
 use crate::output::Data;
 
 /// A service after `baton service set`.
@@ -46,6 +47,18 @@ impl Data for ServiceDetails {
         let keepers = Vec::from_iter(keepers.map(|(region, state)| format!("{region} {state}")));
         let fields = [
             ("health:", Some(format_health(service))),
+            ("canary:", format_canary(service)),
+            (
+                "available:",
+                service.availability.map(|one| {
+                    format!(
+                        "{} since {}, down for {}",
+                        format_availability(one),
+                        one.since,
+                        span(one.down_ms)
+                    )
+                }),
+            ),
             ("owner:", service.owner.clone()),
             ("description:", service.description.clone()),
             ("limits:", format_limits(service.limits)),
@@ -75,6 +88,7 @@ impl Data for ServiceDetails {
             render_sides(service),
             render_regions(service),
             problems.collect(),
+            render_outages(service),
             source.collect(),
         ])
     }
@@ -113,6 +127,33 @@ fn render_list(services: &[Service]) -> String {
 fn format_health(service: &Service) -> String {
     let since = service.down_since.map(|since| format!(" since {since}")).unwrap_or_default();
     format!("{}{since}{}", service.health, if service.needs_person { ", and needs a person" } else { "" })
+}
+
+fn format_canary(service: &Service) -> Option<String> {
+    let results = service.canary.iter().map(|result| {
+        format!(
+            "from {} to {} {}",
+            result.from,
+            result.side,
+            if result.failure.is_some() { "fails" } else { "succeeds" }
+        )
+    });
+    (!service.canary.is_empty()).then(|| Vec::from_iter(results).join(", "))
+}
+
+/// Each recent outage, with its receipt.
+fn render_outages(service: &Service) -> String {
+    let outages = service.outages.iter().map(|outage| {
+        let runs =
+            if outage.runs.is_empty() { String::new() } else { format!(" ({})", outage.runs.join(", ")) };
+        format!(
+            "outage at {}: {}{runs}\n  {}\n",
+            outage.began_at,
+            printable(&outage.cause),
+            format_receipt(outage)
+        )
+    });
+    outages.collect()
 }
 
 /// A row for each side of a managed service.

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use baton_report::QUESTIONS;
+use baton_report::{ALERT_QUESTION, QUESTIONS};
 use jiff::civil::Date;
 use serde::Serialize;
 
@@ -78,7 +78,10 @@ impl Review {
     pub(crate) fn read(text: &str, today: Date) -> Option<Review> {
         let title = text.lines().map(str::trim).find(|line| !line.is_empty())?;
         let run = title.strip_prefix('#')?.trim().strip_prefix("Report of ")?;
-        let answered = QUESTIONS.iter().filter(|question| is_answered(text, question)).count();
+        let questions = Vec::from_iter(
+            QUESTIONS.into_iter().chain(text.contains(ALERT_QUESTION).then_some(ALERT_QUESTION)),
+        );
+        let answered = questions.iter().filter(|question| is_answered(text, question)).count();
         let after = text.lines().skip_while(|line| !is_heading(line, "Actions")).skip(1);
         let lines: Vec<_> = after.take_while(|line| !line.trim_start().starts_with('#')).collect();
         let is_rule =
@@ -103,7 +106,7 @@ impl Review {
                 "its actions cannot be read; write them as a table `| what | owner | until | done |`";
             problems.push(problem.into());
         }
-        Some(Review { run: unescaped(run), answered, questions: QUESTIONS.len(), actions, problems })
+        Some(Review { run: unescaped(run), answered, questions: questions.len(), actions, problems })
     }
 
     /// Whether nobody has written anything into it.
@@ -123,7 +126,9 @@ fn is_answered(text: &str, question: &str) -> bool {
     let mut lines = after.lines().map(str::trim);
     // The rest of the question's own line is its emphasis, or an answer that somebody has put beside it.
     let beside = lines.next().is_some_and(|rest| !rest.trim_start_matches(['*', '_', ' ']).is_empty());
-    let next = |line: &&str| line.starts_with('#') || QUESTIONS.iter().any(|other| line.contains(other));
+    let next = |line: &&str| {
+        line.starts_with('#') || QUESTIONS.iter().chain([&ALERT_QUESTION]).any(|other| line.contains(other))
+    };
     beside || lines.take_while(|line| !next(line)).any(|line| !line.is_empty())
 }
 

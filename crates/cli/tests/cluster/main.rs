@@ -12,6 +12,7 @@ mod apply;
 mod automation;
 mod balancers;
 mod browser;
+mod canaries;
 mod console;
 mod contexts;
 mod coordinators;

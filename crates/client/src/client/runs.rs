@@ -6,7 +6,9 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use baton_api as api;
 
-use crate::view::{Danger, DecisionResult, EventList, Footprint, OutputPiece, RunList, RunView, StartedRun};
+use crate::view::{
+    Danger, DecisionResult, EventList, Footprint, OutputPiece, RunContext, RunList, RunView, StartedRun,
+};
 use crate::{Client, DecisionKind, Error, Origin, convert};
 
 /// The parameters for starting a run.
@@ -200,6 +202,15 @@ impl Client {
         let EventFilter { after, limit, records } = filter;
         let request = api::GetEventsRequest { run: run.to_owned(), after, limit, stale, records };
         Ok(convert::view(self.with_whole_deadline().ask(None, request, rpc!(get_events)).await?))
+    }
+
+    /// The outages, alerts and pages around a run, and the requests of its canary.
+    ///
+    /// # Errors
+    /// [`Error::NotFound`]; [`Error::Other`] if the leader is older than 0.6.0; else as for every read.
+    pub async fn get_run_context(&self, run: &str) -> Result<RunContext, Error> {
+        let request = api::GetRunContextRequest { run: run.to_owned() };
+        Ok(convert::view(self.with_whole_deadline().ask(None, request, rpc!(get_run_context)).await?))
     }
 
     /// Makes a decision about a run, or about one of its steps. The reason is recorded in the run's timeline. With

@@ -28,6 +28,20 @@ views! {
 
     // Services
     ManagedSideView => ServiceSide { region, host, port, primary, role, position, lineage, follows, open, loss_ms }
+    CanaryView => CanaryResult { from, side, failure }
+    AvailabilityView => Availability { since = since_ms, watched_ms, down_ms }
+    OutageView => Outage {
+        service, began_at = began_at_ms, ended_at = ended_at_ms, lasted_ms, cause, runs, has_promoted,
+        announced_loss_ms, receipts,
+    }
+    ReceiptView => Receipt {
+        from, last_success_at = last_success_at_ms, first_success_at = first_success_at_ms, gap_ms, acknowledged,
+        missing,
+    }
+    RunContext => RunContext { outages, alerts, pages, canary }
+    MessageView => Message { at = at_ms, text }
+    CanaryLaneView => CanaryLane { from, target, began_ms, ended_ms, successes }
+    SuccessesView => Successes { first_ms, last_ms, requests }
 
     // Plans
     RegisterPlanResponse => Registration { kind, plan = name, plan_version = version, unchanged, revision }

@@ -13,6 +13,7 @@ const STEADY_BEFORE: &str = "steady-before";
 const STEADY_DURING: &str = "steady-during";
 const STEADY_AFTER: &str = "steady-after";
 const EXPECT: &str = "expect";
+const CANARY_AFTER: &str = "canary-after";
 
 /// The plan that `baton drill leader` registers.
 const LEADER_PLAN: &str = "drill-leader";
@@ -124,6 +125,11 @@ impl RunView {
             && [STEADY_BEFORE, STEADY_DURING, STEADY_AFTER].contains(&step.step.as_str())
     }
 
+    /// For a registered drill with a canary: the step that judges its requests.
+    pub fn canary_step(&self) -> Option<&StepView> {
+        self.step(CANARY_AFTER).filter(|_| self.kind == RunKind::Drill)
+    }
+
     /// Judges the run as a drill. The text says why where that is not obvious, and how many steps were executed.
     /// `duration` writes milliseconds for people.
     pub fn drill_verdict(&self, duration: impl Fn(u64) -> String) -> (Verdict, String) {
@@ -184,6 +190,7 @@ impl RunView {
         let is_checked = self.objectives.rto_ms.is_some()
             || self.step(STEADY_AFTER).is_some()
             || expect.is_some()
+            || self.canary_step().is_some()
             || self.shuffle.is_some()
             || self.leader_drill.is_some();
         match self.status() {
@@ -200,7 +207,10 @@ impl RunView {
                 }
                 (_, Some(flaw)) => flaw,
                 _ if is_checked && self.exceptions > 0 => (Verdict::Passed, "with exceptions".into()),
-                _ if is_checked => (Verdict::Passed, String::new()),
+                _ if is_checked => {
+                    let findings = self.canary_step().and_then(|step| step.outputs.get("summary").cloned());
+                    (Verdict::Passed, findings.unwrap_or_default())
+                }
                 _ if self.lacks_leader_verdict() => {
                     (Verdict::Inconclusive, "its leader drill has recorded no verdict".into())
                 }

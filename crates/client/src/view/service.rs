@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{Health, PlanReadiness, ReadinessProblem, ServiceState, Time};
+use super::{
+    Availability, CanaryResult, Health, Outage, PlanReadiness, ReadinessProblem, ServiceState, Time,
+};
 
 /// Services, sorted by name.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
@@ -37,13 +39,19 @@ pub struct Service {
     /// How it is, as its clients would say.
     #[schemars(with = "Health")]
     pub health: String,
-    /// When it was first found down, while it is down.
+    /// When its outage began, while it is down.
     pub down_since: Option<Time>,
     /// Whether Baton has called a person about it. Its problems name the command that continues.
     pub needs_person: bool,
     /// Its sides in the order of its file, if Baton manages it.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub sides: Vec<ServiceSide>,
+    /// The results of its canary.
+    pub canary: Vec<CanaryResult>,
+    /// For how long it was down in the last 30 days.
+    pub availability: Option<Availability>,
+    /// Its last ten outages, the newest first.
+    pub outages: Vec<Outage>,
     /// Its state in each of its regions.
     #[schemars(with = "BTreeMap<String, ServiceState>")]
     pub regions: BTreeMap<String, String>,

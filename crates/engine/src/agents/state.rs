@@ -146,7 +146,7 @@ impl Agents {
     }
 
     /// Whether an agent of the region is live.
-    pub(crate) fn has_live_in(&self, region: &str) -> bool {
+    pub fn has_live_in(&self, region: &str) -> bool {
         self.choose(|other| other == region, 0).is_some()
     }
 

@@ -1,5 +1,6 @@
 //! Follows people, checks and outages of services, and judges the starts that concern them.
 
+pub(crate) mod clients;
 pub(crate) mod lease;
 pub(crate) mod moves;
 pub(crate) mod outage;

@@ -17,7 +17,7 @@ use crate::plans::kind::PlanKind;
 use crate::triggers::alerts::Labels;
 use crate::triggers::state::TriggerState;
 
-/// How many signals are kept.
+/// How many signals are kept, and how many pages.
 const MAX_SIGNALS: usize = 2000;
 
 /// The name under which the silence of a region is kept among the signals.
@@ -44,6 +44,21 @@ pub struct Automations {
     /// Those that were pruned while they were disabled. They return disabled.
     #[serde(with = "since_6")]
     pruned: BTreeMap<(Kind, String), DisabledBy>,
+    /// The newest messages about trouble, oldest first.
+    #[serde(with = "since_6")]
+    pages: Arc<VecDeque<Arc<SentPage>>>,
+}
+
+/// A message with which Baton has told people about trouble.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct SentPage {
+    /// When, Unix milliseconds.
+    pub wall_ms: i64,
+    /// Its event and its reason.
+    pub text: String,
+    /// The notifications that got it.
+    pub notifications: Vec<String>,
 }
 
 /// A person's decision about automation.
@@ -81,6 +96,20 @@ impl Automations {
         if self.signals.len() > MAX_SIGNALS {
             self.signals.pop_front();
         }
+    }
+
+    /// Keeps a page for reports.
+    pub(crate) fn keep_page(&mut self, page: SentPage) {
+        let pages = Arc::make_mut(&mut self.pages);
+        pages.push_back(Arc::new(page));
+        if pages.len() > MAX_SIGNALS {
+            pages.pop_front();
+        }
+    }
+
+    /// The newest pages, oldest first.
+    pub fn pages(&self) -> &VecDeque<Arc<SentPage>> {
+        &self.pages
     }
 
     /// Finds an automation by kind and name.

@@ -5,8 +5,11 @@
 use std::collections::BTreeSet;
 
 use baton_plan::automation::Drill;
-use baton_plan::stored::{since_3, since_4};
+use baton_plan::stored::{since_3, since_4, since_6};
 use serde::{Deserialize, Serialize};
+
+use crate::clients::Trace;
+use crate::drills::canary::DrillCanary;
 
 /// The checks of one run of a drill. They are copied at its start, so registering the drill again does not change them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,6 +25,8 @@ pub struct DrillChecks {
     /// What becomes of the drill's steps once they have succeeded.
     #[serde(with = "since_4")]
     afterwards: Afterwards,
+    #[serde(with = "since_6")]
+    canary: Option<DrillCanary>,
 }
 
 /// What becomes of the steps of a drill once they have succeeded.
@@ -45,7 +50,21 @@ impl DrillChecks {
             recovery: None,
             outcome: None,
             afterwards,
+            canary: drill.canary.0.as_deref().cloned().map(DrillCanary::new),
         }
+    }
+
+    /// The canary of the drill, if it has one.
+    pub fn canary(&self) -> Option<&DrillCanary> {
+        self.canary.as_ref()
+    }
+
+    pub(crate) fn note_trace(&mut self, sender: &str, trace: &Trace) {
+        self.canary.iter_mut().for_each(|canary| _ = canary.traces.insert(sender.to_owned(), trace.clone()));
+    }
+
+    pub(crate) fn note_canary_flaw(&mut self, flaw: &str) {
+        self.canary.iter_mut().for_each(|canary| canary.flaw = Some(flaw.to_owned()));
     }
 
     pub(crate) fn interval_ms(&self) -> Option<u64> {

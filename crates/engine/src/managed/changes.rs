@@ -75,12 +75,19 @@ impl ManagedState {
         if side.status.as_ref().is_some_and(|old| old.role != status.role) {
             side.restarted_ms = now.time_ms;
         }
+        let activity = |status: &Status| status.committed.or(status.position);
+        if side.status.as_ref().is_some_and(|old| activity(old) < activity(&status)) {
+            side.committed_ms = now.time_ms;
+        }
         let has_written = status.position > self.history.newest();
         side.idle = (status.role != Role::Primary)
             .then(|| side.idle.filter(|_| was_heard && !has_written).unwrap_or(now));
         (side.status, side.failure) = (Some(status.clone()), None);
         if self.writer.as_deref() == Some(region) {
             self.settle_promotion(region, &status, asked.time_ms);
+            if status.role == Role::Primary && (is_open || status.position.is_none()) {
+                self.served = Some(asked);
+            }
         }
         match &self.writer {
             Some(writer) if writer == region => self.note_writer(region, &status, asked, now),

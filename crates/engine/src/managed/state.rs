@@ -38,6 +38,8 @@ pub struct ManagedState {
     pub health: Health,
     /// When it was first found down, unless it has served since.
     pub down_since: Option<Stamp>,
+    /// When `status` was last asked, and showed a writer that served.
+    pub(crate) served: Option<Stamp>,
     /// It needs a person.
     pub is_asking: bool,
     /// Until when it last needed a person.
@@ -67,6 +69,8 @@ pub struct SideState {
     pub since_ms: u64,
     /// When its host was last seen to boot, or its server to take another role.
     pub restarted_ms: u64,
+    /// When `status` last showed that a client had committed.
+    pub committed_ms: u64,
     /// When `status` was last asked, and when it answered or failed.
     pub asked_ms: u64,
     /// See `asked_ms`.

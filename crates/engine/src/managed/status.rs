@@ -24,6 +24,8 @@ pub struct Status {
     pub follows: bool,
     /// Whether its commits wait for a copy, if it is set up for that.
     pub commits: Option<Commits>,
+    /// A number that grows only when a client commits.
+    pub committed: Option<u64>,
 }
 
 /// The role of a server.
@@ -84,7 +86,11 @@ impl Status {
             .into_iter()
             .find(|role| get("role") == Some(role.word()))
             .ok_or_else(|| wrong("role", "primary, standby, starting or stopped"))?;
-        let mut status = Status { role, position: None, lineage: None, follows: false, commits: None };
+        let mut status =
+            Status { role, position: None, lineage: None, follows: false, commits: None, committed: None };
+        if let Some(text) = get("committed") {
+            status.committed = Some(text.parse().map_err(|_| wrong("committed", "a whole number"))?);
+        }
         if !has_data {
             return if role == Role::Standby {
                 Err(wrong("role", "primary, starting or stopped"))

@@ -134,6 +134,9 @@ pub struct PlanHistory {
     /// The cluster time at which the plan was deleted, until it is registered again. Its versions stay for its runs.
     #[serde(with = "since_4")]
     pub(crate) deleted_ms: Option<u64>,
+    /// The last drill that has succeeded without a step that is not idempotent, and its version.
+    #[serde(with = "baton_plan::stored::since_6")]
+    pub(crate) rehearsal: Option<(u32, Proof)>,
 }
 
 /// A run or a drill in which a version of a plan has succeeded.

@@ -114,6 +114,7 @@ fn run_ids(command: &Command) -> impl Iterator<Item = &str> {
         | Command::RecordLeaderDrill { run, .. }
         | Command::RecordForecast { run, .. }
         | Command::AddNote { run, .. }
+        | Command::RecordTrace { run, .. }
         | Command::WarnOfMiss { run, .. } => (Some(run), &[], &[]),
         Command::Begin { key, .. }
         | Command::Ready { key, .. }
@@ -152,6 +153,7 @@ fn run_ids(command: &Command) -> impl Iterator<Item = &str> {
         | Command::ObserveLease { .. }
         | Command::RecordStatus { .. }
         | Command::Steer { .. }
+        | Command::RecordClients { .. }
         | Command::Wish { .. }
         | Command::MoveServices { .. }
         | Command::SetService { .. }

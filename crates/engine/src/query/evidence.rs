@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use baton_plan::automation::Drill;
 use baton_plan::plan::{Action, StepIndex};
 
+use crate::drills::canary::DrillCanary;
 use crate::log::{Choice, Direction, Event, Outcome, Resolution, RunStatus};
 use crate::plans::versions::Plans;
 use crate::run::reason::Reason;
@@ -71,6 +72,22 @@ impl Run {
         self.drill
             .then(|| self.coverage(plans))
             .is_some_and(|coverage| coverage.stand_ins == coverage.executed)
+    }
+
+    /// Whether it is a drill that has replaced or left out each step of a real run that is not idempotent.
+    pub(crate) fn has_avoided_risks(&self, plans: &Plans) -> bool {
+        let is_risky = |index: &StepIndex| {
+            let step = scope::step(self, plans, *index);
+            !step.work.idempotent
+                && matches!(step.work.action, Action::Command(_) | Action::Manual(_))
+                && !step.work.is_fault()
+                && step.runs_in(scope::mode_setting(self, *index), false)
+                && self.steps[*index].when != Some(false)
+        };
+        let mut risky = self.steps_of_plan(plans).filter(is_risky).peekable();
+        self.drill
+            && risky.peek().is_some()
+            && risky.all(|index| !self.has_executed(index) || scope::step(self, plans, index).has_stand_in())
     }
 
     /// Why its success does not show that the steps of its plan work.
@@ -155,7 +172,8 @@ impl State {
                 .or_else(|| evidence.lack_of_recovery().map(inconclusive))
                 .or_else(|| run.lack_of_takeover().map(inconclusive))
         } else {
-            evidence.failed_fault().filter(|_| run.status.has_ended()).map(inconclusive)
+            let of_canary = || evidence.canary()?.flaw.clone();
+            evidence.failed_fault().or_else(of_canary).filter(|_| run.status.has_ended()).map(inconclusive)
         }
     }
 
@@ -176,6 +194,10 @@ struct Evidence<'a> {
 impl Evidence<'_> {
     fn name(&self, index: StepIndex) -> String {
         scope::name(self.run, self.plans, index)
+    }
+
+    fn canary(&self) -> Option<&DrillCanary> {
+        self.run.drill_checks.as_ref()?.canary()
     }
 
     fn is_fault(&self, index: StepIndex) -> bool {
@@ -257,7 +279,8 @@ impl Evidence<'_> {
         // A trigger that starts the expected recovery has noticed the fault.
         let noticed = own_step(Drill::EXPECT_STEP).and_then(|expect| self.run.steps[expect].times().1);
         let checks = self.followers(fault).into_iter().chain(own_step(Drill::DURING_STEP));
-        let is_seen = noticed.is_some_and(|at| from_ms <= at.time_ms)
+        let is_seen = self.canary().is_some_and(|canary| from_ms + canary.file.interval_ms <= until_ms)
+            || noticed.is_some_and(|at| from_ms <= at.time_ms)
             || checks
                 .flat_map(|check| self.times_of_checks(check))
                 .any(|(began_ms, ended_ms)| from_ms <= began_ms && ended_ms <= until_ms);

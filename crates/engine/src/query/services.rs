@@ -8,7 +8,9 @@ use baton_plan::service::{Service, lock_of_service};
 
 use crate::plans::kind::PlanKind;
 use crate::readiness_results::Problem;
+use crate::run::intent::changed_services;
 use crate::run::scope;
+use crate::run::state::Run;
 use crate::services::standing::{Records, Regions, Serves};
 use crate::services::state::{Activity, Doubt, ServiceState, Side};
 use crate::state::State;
@@ -115,6 +117,16 @@ impl State {
     pub fn outage_wall_ms(&self, name: &str) -> Option<i64> {
         let since_ms = self.service(name)?.1.outage?.since_ms;
         Some(self.stamp.wall_ms.saturating_sub_unsigned(self.stamp.time_ms.saturating_sub(since_ms)))
+    }
+
+    /// Whether the engine calls a person for this service by itself, or a run is moving it.
+    pub fn is_attended(&self, name: &str) -> bool {
+        self.service(name).is_some_and(|(_, record)| record.outage.is_some()) || self.is_being_moved(name)
+    }
+
+    /// The services that a run changes.
+    pub fn services_of<'a>(&'a self, run: &'a Run) -> impl Iterator<Item = &'a str> {
+        changed_services(run, &self.plans).into_iter().chain(self.owner_of_plan(&run.plan))
     }
 
     /// The plans and the services that the file of a service names, and that are not registered.

@@ -114,7 +114,9 @@ impl Transition<'_> {
             self.contacts.forget_inherited(&self.run.id);
         }
         self.end_moves(status);
+        let task = self.task();
         self.end_task(status);
+        self.note_in_outages(task);
         self.run.status = status;
         self.run.ended = Some(self.at);
         if status == RunStatus::Succeeded {

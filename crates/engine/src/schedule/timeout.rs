@@ -107,7 +107,7 @@ impl Transition<'_> {
 
     /// Ends a `wait` when its time is over.
     pub(super) fn check_wait(&mut self, index: StepIndex) {
-        if self.check_expectation(index) {
+        if self.check_expectation(index) || self.check_canary(index) {
             return;
         }
         let until_ms = self.run.steps[index].not_before_ms;

@@ -10,6 +10,7 @@ use baton_plan::plan::StepIndex;
 use baton_plan::stored::{since_5, since_6};
 use serde::{Deserialize, Serialize};
 
+use crate::clients::Clients;
 use crate::derived::Derived;
 use crate::log::{AgentInstance, Direction, Moment, Stamp};
 use crate::managed::ManagedState;
@@ -93,6 +94,8 @@ pub struct ServiceState {
     /// With it, the activity of the sides only repeats who the writer is.
     #[serde(with = "since_6")]
     pub(super) managed: Option<Box<ManagedState>>,
+    #[serde(with = "since_6")]
+    pub(super) clients: Arc<Clients>,
 }
 
 /// A time in which a service is not known to serve as it should.

@@ -232,7 +232,7 @@ mod tests {
             false,
             "ListPlans GetPlan ListTemplates GetTemplate GetReadiness GetAnsweringRegions ListRuns GetRun WatchRun \
              GetEvents GetOutput ListAutomations TestTrigger ListRegions ListLocks ListResources GetClusterStatus \
-             GetUpgrade GetDrillTerms GetDrillMarks ListMoves",
+             GetUpgrade GetDrillTerms GetDrillMarks ListMoves GetRunContext",
         ),
         (Requirement::AnyRole, true, "Decide"),
         (Requirement::Signal, true, "SendSignal"),

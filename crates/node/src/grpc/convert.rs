@@ -164,10 +164,14 @@ pub(crate) fn effect(effect: Effect) -> to_agent::Message {
 
 /// Converts a query to a message for the agent.
 pub(crate) fn query(question: u64, query: &Query) -> to_agent::Message {
+    to_agent::Message::Query(wire_query(question, query))
+}
+
+pub(crate) fn wire_query(question: u64, query: &Query) -> api::Query {
     let Query { call, purpose, mut environment, timeout_ms } = query.clone();
     environment.insert("BATON_QUERY".into(), purpose.name().into());
     let action = Some(api::Action { action: Some(wire_call(call)) });
-    to_agent::Message::Query(api::Query { question, action, environment, timeout_ms })
+    api::Query { question, action, environment, timeout_ms }
 }
 
 pub(crate) fn query_answer(answer: api::QueryAnswer) -> Result<QueryAnswer, Unanswered> {

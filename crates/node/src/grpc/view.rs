@@ -1,6 +1,7 @@
 //! Builds the views of the state that people and programs get.
 
 mod automations;
+pub(crate) mod clients;
 mod contacts;
 mod datasets;
 pub(crate) mod moves;

@@ -13,8 +13,8 @@ use super::propose::{ProposeError, Proposer, RETRY_INTERVAL};
 use super::readiness;
 use super::term::LeaderTerm;
 use super::{
-    conditions, contacts, copies, drills, forecasts, handover, keepers, objectives, pilot, preference,
-    routes, service_checks,
+    clients, conditions, contacts, copies, drills, forecasts, handover, keepers, objectives, pilot,
+    preference, routes, service_checks,
 };
 use crate::clock::wall_ms;
 use crate::config::Config;
@@ -69,6 +69,7 @@ async fn lead(
         copies::follow(&leader_term),
         keepers::follow(&leader_term),
         pilot::follow(&leader_term),
+        clients::follow(&leader_term),
         service_checks::follow(&leader_term),
         preference::follow(config, cluster),
         drills::follow(config, &leader_term),

@@ -13,6 +13,7 @@ use tokio::sync::watch;
 
 use crate::clock::Clock;
 use crate::config::Config;
+use crate::leader::canaries::Canaries;
 use crate::leader::keepers::Keepers;
 use crate::leader::measurements::Measurements;
 use crate::leader::propose::{ProposeError, Proposer, RETRY_INTERVAL};
@@ -50,6 +51,7 @@ pub(crate) struct LeaderTerm {
     pub(crate) room: Room,
     pub(crate) routes: watch::Sender<Routes>,
     pub(super) keepers: Keepers,
+    pub(crate) canaries: Canaries,
 }
 
 /// The current term, if this coordinator leads.
@@ -86,6 +88,7 @@ impl LeaderTerm {
             room: Room::default(),
             routes: watch::Sender::new(cluster.read(Routes::of)),
             keepers: Keepers::default(),
+            canaries: Canaries::default(),
         }
     }
 

@@ -1,5 +1,6 @@
 //! Reads triggers, notifications, drills, datasets and services.
 
+pub(super) mod canary;
 mod dataset;
 mod drill;
 mod managed;
@@ -37,20 +38,27 @@ pub(super) fn source_path(kind: Kind, plan: &Node, path: &str) -> String {
     }
 }
 
-/// Reads a file of one of these kinds. `plan` is the one that was generated for it.
-pub(super) fn read(kind: Kind, top: &Fields<'_>, plan: Option<Plan>) -> Option<Automation> {
+/// Reads a file of one of these kinds. `plan` is the one that was generated for it, and `request` for its canary.
+pub(super) fn read(
+    kind: Kind,
+    top: &Fields<'_>,
+    plan: Option<Plan>,
+    request: Option<Plan>,
+) -> Option<Automation> {
     let metadata = top.get("metadata").and_then(header::metadata);
     let about =
         metadata.map(|header::Metadata { name, owner, description, .. }| About { name, owner, description });
     let spec = top.get("spec")?;
     match kind {
         Kind::Trigger => trigger::read(spec, about, plan).map(Automation::Trigger),
-        Kind::Drill => drill::read(spec, about, plan).map(Automation::Drill),
+        Kind::Drill => drill::read(spec, about, plan, request).map(Automation::Drill),
         Kind::Dataset => dataset::read(spec, about, plan).map(Automation::Dataset),
-        Kind::Service if managed::KEYS.iter().any(|key| spec.node.child_node(key).is_some()) => {
-            managed::read(spec, about).map(Automation::Service)
+        Kind::Service => {
+            let is_managed = managed::KEYS.iter().any(|key| spec.node.child_node(key).is_some());
+            let service =
+                if is_managed { managed::read(spec, about) } else { service::read(spec, about, plan) };
+            canary::add_to_service(spec, service?, request).map(Automation::Service)
         }
-        Kind::Service => service::read(spec, about, plan).map(Automation::Service),
         _ => notification::read(spec, about, plan).map(Automation::Notification),
     }
 }

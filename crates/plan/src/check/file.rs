@@ -115,13 +115,18 @@ pub(super) fn read(
         return Err(file_problem(&message, "split the file, or use fewer `${…}`"));
     }
     let as_plan = automation::as_plan(header::kind(&document), &document);
+    let may_have_canary = matches!(header::kind(&document), Kind::Service | Kind::Drill);
+    let request = may_have_canary.then(|| automation::canary::as_plan(&document)).flatten();
     let templates = catalogue
-        .map(|catalogue| UsedTemplates::of(as_plan.as_ref().unwrap_or(&document), catalogue))
+        .map(|catalogue| {
+            UsedTemplates::of(request.as_ref().or(as_plan.as_ref()).unwrap_or(&document), catalogue)
+        })
         .unwrap_or_default();
-    let mut content = with_large_stack(|| read_content(&document, as_plan.as_ref(), wanted, &templates))
-        .unwrap_or_else(|message| Err(defect(message)))
-        .map_err(|problems| merge_key_problems(&document).unwrap_or(problems))
-        .map_err(|problems| add_odd_space_hints(problems, source))?;
+    let mut content =
+        with_large_stack(|| read_content(&document, as_plan.as_ref(), request.as_ref(), wanted, &templates))
+            .unwrap_or_else(|message| Err(defect(message)))
+            .map_err(|problems| merge_key_problems(&document).unwrap_or(problems))
+            .map_err(|problems| add_odd_space_hints(problems, source))?;
     if let Content::Document(
         CheckedDocument::Plan(Checked { warnings, findings, .. })
         | CheckedDocument::StepTemplate { warnings, findings, .. },
@@ -174,6 +179,7 @@ fn add_odd_space_hints(mut problems: Vec<Problem>, source: &str) -> Vec<Problem>
 fn read_content(
     document: &Node,
     as_plan: Option<&Node>,
+    request: Option<&Node>,
     wanted: &[Kind],
     templates: &UsedTemplates,
 ) -> Result<Content, Vec<Problem>> {
@@ -223,9 +229,15 @@ fn read_content(
             Ok(Content::Document(CheckedDocument::StepTemplate { template, warnings, findings }))
         }
         Kind::Trigger | Kind::Notification | Kind::Drill | Kind::Dataset | Kind::Service => {
-            let plan = as_plan.map(|document| read_automation_plan(kind, document, templates));
-            let (plan, mut problems) = split_problems(plan);
-            let read = automation::read(kind, &top, plan);
+            let plan = as_plan.map(|plan| {
+                read_automation_plan(plan, templates, &|path| automation::source_path(kind, plan, path))
+            });
+            let request =
+                request.map(|plan| read_automation_plan(plan, templates, &automation::canary::source_path));
+            let ((plan, mut problems), (request, of_request)) =
+                (split_problems(plan), split_problems(request));
+            let read = automation::read(kind, &top, plan, request);
+            problems.extend(of_request);
             problems.extend(report.finish().err().into_iter().flatten());
             if !problems.is_empty() {
                 problems.sort();
@@ -267,11 +279,10 @@ fn read_generated_plan(
 
 /// Reads the plan that was generated for an automation.
 fn read_automation_plan(
-    kind: Kind,
     document: &Node,
     templates: &UsedTemplates,
+    source_path: &dyn Fn(&str) -> String,
 ) -> Result<Plan, Vec<Problem>> {
-    let source_path = |path: &str| automation::source_path(kind, document, path);
     let GeneratedPlan { plan, written, .. } =
         read_generated_plan(document, templates, Diagnostics::default(), &|path| Some(source_path(path)))?;
     // Nobody reviews such a plan, and a shell would fail at `${params.reason}` only when it matters.

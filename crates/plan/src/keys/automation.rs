@@ -187,6 +187,11 @@ pub(crate) static DRILL_SPEC: Object = Object {
             Shape::Object(&STEADY),
             "A check that the system is healthy; it runs before and after the drill.",
         ),
+        key(
+            "canary",
+            Shape::Object(&super::DRILL_CANARY),
+            "Requests that show what clients see during the drill.",
+        ),
         key("stopWhen", Shape::Object(&STOP_WHEN), "What stops the drill early. Its steps are then undone."),
         key("objectives", Shape::Object(&DRILL_OBJECTIVES), "What the drill must achieve to pass."),
     ],
@@ -275,7 +280,12 @@ pub(crate) static STOP_WHEN: Object = Object {
 pub(crate) static DRILL_OBJECTIVES: Object = Object {
     name: "the objectives of a drill",
     doc: "What the drill must achieve to pass.",
-    keys: &[key("rto", Duration, "How long the plan may take. Default: the plan's own objective.")],
+    keys: &[
+        key("rto", Duration, "How long the plan may take. Default: the plan's own objective."),
+        key("gap", Duration, "The longest time in which the canary succeeds on no target."),
+        key("lostWrites", Whole(0, u32::MAX), "How many acknowledged writes of the canary may be missing."),
+        key("overlap", Duration, "For how long the canary may succeed on several targets together."),
+    ],
 };
 
 pub(crate) static NOTIFICATION: Object = Object {

@@ -3,7 +3,7 @@
 
 use super::Shape::{ByName, Duration, Flag, Json, ListOf, Secret, Template, Text, Values, Whole, Word};
 use super::{Key, Object, Shape, key, required};
-use crate::native::FAULT_KINDS;
+use crate::native::FAULTS;
 
 pub(super) const HTTP_KEY: Key =
     key("http", Shape::Object(&HTTP), "An HTTP request, made by an agent of the region.");
@@ -193,7 +193,7 @@ pub(crate) static FAULT: Object = Object {
     name: "a fault",
     doc: "The fault exists only as long as the step's process. The agent's configuration must permit its kind.",
     keys: &[
-        required("kind", Word(&FAULT_KINDS), "What breaks."),
+        required("kind", Word(FAULTS), "What breaks."),
         key("to", Template, "For `cut` and `slow`: addresses or networks, separated by commas."),
         key("port", Template, "For `cut` and `slow`: a TCP or UDP port at either end. Default: all traffic."),
         key("how", Template, "For `cut`: `drop` or `reject`. Default: `drop`."),
@@ -202,7 +202,7 @@ pub(crate) static FAULT: Object = Object {
         key("memory", Template, "For `load`: the memory to occupy, such as `512Mi`."),
         key("path", Template, "For `disk-full`: a directory on the file system."),
         key("leave", Template, "For `disk-full`: the space that stays free, such as `1Mi`."),
-        key("pidFile", Template, "For `kill`: a file whose first line is the process id."),
+        key("pidFile", Template, "For `kill` and `freeze`: a file whose first line is the process id."),
         key("signal", Template, "For `kill`: `KILL` or `TERM`. Default: `KILL`."),
     ],
 };

@@ -50,6 +50,11 @@ pub(crate) static SERVICE_SPEC: Object = Object {
             Duration,
             "With `sides`: the pause between two calls of `status`, from 1s to 1m. Default: 2s.",
         ),
+        key(
+            "canary",
+            Shape::Or(&Shape::Flag, &super::SERVICE_CANARY),
+            "A client's request, which shows whether the service works. A driver brings one, and `false` turns that off.",
+        ),
         key("regions", ListOf(&Region), "The regions in which it can be active, 64 at most."),
         key(
             "active",

@@ -27,7 +27,7 @@ pub(super) fn send_signal(params: &Params) -> Result<(), String> {
     Ok(())
 }
 
-fn find_process(file: &str) -> Result<Process, String> {
+pub(super) fn find_process(file: &str) -> Result<Process, String> {
     let metadata = fs::metadata(file).map_err(|error| error.to_string())?;
     if !metadata.is_file() {
         return Err("it is not a file".into());

@@ -10,6 +10,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use tokio::net::UnixStream;
+use tokio::task::AbortHandle;
 use tokio::time::timeout;
 use tokio_postgres::config::SslMode;
 use tokio_postgres::error::SqlState;
@@ -19,6 +20,7 @@ use tokio_postgres::{Client, Config, Error, NoTls};
 use super::params::Postgres;
 use super::stream::{Encryption, UntilClosed};
 use crate::actions::call::NativeCall;
+use crate::actions::canary::RequestError;
 use crate::actions::stream::{Stream, connect_tcp};
 use crate::attempt::Cause;
 
@@ -26,6 +28,8 @@ use crate::attempt::Cause;
 pub(super) struct Session {
     pub(super) client: Client,
     pub(super) limits: Limits,
+    /// It has the socket, and outlives the client while an answer is due.
+    pub(super) task: AbortHandle,
 }
 
 /// Which limits make the server end the SQL by itself.
@@ -41,13 +45,14 @@ pub(super) enum Limits {
 enum LoginError {
     /// The server may have refused a setting in the startup message.
     StartupOptions(String),
-    Other(String),
+    Other(RequestError),
 }
 
-impl LoginError {
-    fn into_reason(self) -> String {
-        match self {
-            LoginError::StartupOptions(why) | LoginError::Other(why) => why,
+impl From<LoginError> for RequestError {
+    fn from(error: LoginError) -> RequestError {
+        match error {
+            LoginError::StartupOptions(why) => RequestError::Refused(why),
+            LoginError::Other(error) => error,
         }
     }
 }
@@ -58,23 +63,22 @@ impl Postgres {
         &self,
         call: &NativeCall,
         fits_in_transaction: bool,
-    ) -> Result<Session, String> {
+    ) -> Result<Session, RequestError> {
         if fits_in_transaction || call.is_read_only {
-            let client = self.log_in(call, "").await.map_err(LoginError::into_reason)?;
-            self.begin(&client, call.is_read_only).await?;
-            return Ok(Session { client, limits: Limits::OfTransaction });
+            let session = self.log_in(call, "").await?;
+            self.begin(&session.client, call.is_read_only).await.map_err(RequestError::Refused)?;
+            return Ok(Session { limits: Limits::OfTransaction, ..session });
         }
         let limit = format!("-c statement_timeout={}", self.timeout);
         // Servers before version 14 do not know the second setting, and some platforms do not support it.
         for startup_options in [format!("{limit} -c client_connection_check_interval=1000"), limit] {
             match self.log_in(call, &startup_options).await {
-                Ok(client) => return Ok(Session { client, limits: Limits::OfConnection }),
+                Ok(session) => return Ok(Session { limits: Limits::OfConnection, ..session }),
                 Err(LoginError::StartupOptions(_)) => {}
                 Err(LoginError::Other(why)) => return Err(why),
             }
         }
-        let client = self.log_in(call, "").await.map_err(LoginError::into_reason)?;
-        Ok(Session { client, limits: Limits::None })
+        Ok(self.log_in(call, "").await?)
     }
 
     async fn begin(&self, client: &Client, is_read_only: bool) -> Result<(), String> {
@@ -90,8 +94,8 @@ impl Postgres {
         })
     }
 
-    async fn log_in(&self, call: &NativeCall, startup_options: &str) -> Result<Client, LoginError> {
-        let port = self.port().map_err(LoginError::Other)?;
+    async fn log_in(&self, call: &NativeCall, startup_options: &str) -> Result<Session, LoginError> {
+        let port = self.port().map_err(RequestError::Refused).map_err(LoginError::Other)?;
         let mut config = Config::new();
         config.user(&self.user).application_name(format!("baton {}", call.origin));
         config.dbname(self.database.as_deref().unwrap_or(&self.user));
@@ -101,7 +105,8 @@ impl Postgres {
         if !startup_options.is_empty() {
             config.options(startup_options);
         }
-        let unreachable = |error| format!("{} cannot be reached: {error}", self.server_label());
+        let unreachable =
+            |error| RequestError::Unserved(format!("{} cannot be reached: {error}", self.server_label()));
         let stream = self.open_stream(port).await.map_err(unreachable).map_err(LoginError::Other)?;
         let started = match self.tls() {
             Some(tls) => start_session(config.ssl_mode(SslMode::Require), stream, tls).await,
@@ -117,7 +122,7 @@ impl Postgres {
                 Some(state) if !startup_options.is_empty() && !is_unrelated(state.code()) => {
                     LoginError::StartupOptions(why)
                 }
-                _ => LoginError::Other(why),
+                _ => LoginError::Other(classify(&error, why)),
             }
         })
     }
@@ -159,15 +164,31 @@ impl Postgres {
     }
 }
 
-async fn start_session<T>(config: &Config, stream: Stream, tls: T) -> Result<Client, Error>
+async fn start_session<T>(config: &Config, stream: Stream, tls: T) -> Result<Session, Error>
 where
     T: TlsConnect<Stream>,
     T::Stream: Send + 'static,
 {
     let (client, connection) = config.connect_raw(stream, tls).await?;
     // If the connection breaks, the statement fails too, so this result is not needed.
-    tokio::spawn(connection);
-    Ok(client)
+    Ok(Session { client, limits: Limits::None, task: tokio::spawn(connection).abort_handle() })
+}
+
+/// Only a broken connection, a server that starts or stops, a full disk and an internal error speak against the server.
+pub(super) fn classify(error: &Error, reason: String) -> RequestError {
+    let is_broken = |cause: &io::Error| {
+        cause.kind() != io::ErrorKind::Other && cause.kind() != io::ErrorKind::InvalidInput
+    };
+    let is_unserved = match error.code() {
+        Some(state) => {
+            ["08", "53100", "57P", "58", "XX"].iter().any(|class| state.code().starts_with(class))
+                && *state != SqlState::PROTOCOL_VIOLATION
+        }
+        None => {
+            error.is_closed() || error.source().and_then(|cause| cause.downcast_ref()).is_some_and(is_broken)
+        }
+    };
+    if is_unserved { RequestError::Unserved(reason) } else { RequestError::Refused(reason) }
 }
 
 /// The server has one SQLSTATE for a timeout and for a cancellation, and translates its messages. So both count as a timeout.

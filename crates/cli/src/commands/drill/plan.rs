@@ -154,6 +154,9 @@ pub(super) async fn run(arguments: RunArgs) -> Result<Exit, Failure> {
 /// that did the same work.
 async fn fetch_report(client: &Client, run: &RunView) -> Result<DrillReport, Failure> {
     let mut report = DrillReport::of(run);
+    if let Some(step) = run.canary_step() {
+        report.add_requests(step, baton_report::fetch_report(client, &run.run, false).await?.1);
+    }
     if run.shuffle.is_none() {
         return Ok(report);
     }

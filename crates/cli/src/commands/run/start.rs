@@ -98,7 +98,10 @@ pub(crate) async fn run(arguments: StartArgs) -> Result<Exit, Failure> {
     (terms.known_regions, terms.profile) = (!arguments.new_regions, arguments.profile);
     terms.not_before = arguments.at.as_ref().map(|at| at.timestamp().into());
     let may_ask = prompt::is_at_terminal() && !arguments.yes;
-    let has_problems = print_known_problems(&client, &start, output.format).await;
+    let (has_problems, ()) = tokio::join!(
+        print_known_problems(&client, &start, output.format),
+        print_missing_proof(&client, &start, output.format)
+    );
     // An ungraceful run is an emergency, and must not wait for one more answer.
     if has_problems && may_ask && matches!(arguments.mode, Mode::Graceful) {
         prompt::confirm("Type the plan's name to start it anyway:", &start.plan, "the run was not started")?;
@@ -129,6 +132,22 @@ pub(crate) async fn run(arguments: StartArgs) -> Result<Exit, Failure> {
     }
     warn_about_timeout_flag(&connection, arguments.patience, output.format);
     wait(&client, &started.run, arguments.patience, output).await
+}
+
+/// Says if the version that a real run would use has never succeeded. The start does not depend on an answer.
+async fn print_missing_proof(client: &Client, start: &Start, format: Format) {
+    let asked = tokio::time::timeout(READINESS_TIMEOUT, client.get_plan(&start.plan, None, true)).await;
+    if let Some(plan) =
+        asked.ok().and_then(Result::ok).filter(|plan| !start.drill && !plan.summary.is_proven())
+    {
+        let (name, version) = (&start.plan, plan.summary.plan_version);
+        stderr::notice(
+            &format!(
+                "version {version} of {name} is not proven: no run or drill has shown that its steps work"
+            ),
+            format,
+        );
+    }
 }
 
 /// Prints what the plan's last check of readiness has found, and returns whether it found anything. Only a graceful run has

@@ -158,6 +158,8 @@ fn audited_command(command: &Command) -> Option<AuditedCommand<'_>> {
         | Command::PassGate { .. }
         | Command::RecordStatus { .. }
         | Command::Steer { .. }
+        | Command::RecordClients { .. }
+        | Command::RecordTrace { .. }
         | Command::Tick
         | Command::BeginEpoch { .. }
         | Command::Recount { .. }

@@ -28,6 +28,9 @@ impl State {
         if !before.founds_verdicts() && self.rules().founds_verdicts() {
             self.adopt_proofs();
         }
+        if !before.watches_clients() && self.rules().watches_clients() {
+            self.adopt_clients(at);
+        }
         // New rules can change steps that wait, and members differ in when they would look at those again.
         if self.rules() != before && self.rules().types_causes() {
             self.rebuild_indexes();

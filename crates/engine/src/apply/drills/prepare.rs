@@ -23,8 +23,9 @@ impl State {
         plan: &Plan,
     ) -> Result<Option<Box<DrillChecks>>, Rejection> {
         let Some(name) = PlanKind::Drill.file(&plan.name) else { return Ok(None) };
-        let has_checks =
-            plan.steps.iter().any(|step| [Drill::DURING_STEP, Drill::EXPECT_STEP].contains(&&*step.name));
+        let has_checks = plan.steps.iter().any(|step| {
+            [Drill::DURING_STEP, Drill::EXPECT_STEP, Drill::CANARY_AFTER_STEP].contains(&&*step.name)
+        });
         let drill = match self.registered(Kind::Drill, name).map(|one| &one.automation) {
             Ok(Automation::Drill(drill)) => drill,
             Err(deleted) if has_checks => return Err(deleted),

@@ -20,12 +20,24 @@ impl State {
         if !self.rules().founds_verdicts() {
             return self.inferred_proof(plan).filter(|(version, _)| *version <= up_to);
         }
-        let is_newest = |(child, version): (&String, &u32)| {
-            self.newest_version(child).is_some_and(|newest| newest.version == *version)
-        };
         let mut proofs = self.plans.get(plan)?.proofs.range(..=up_to);
-        let (version, proof) = proofs.rfind(|(_, proof)| proof.children.iter().all(is_newest))?;
+        let (version, proof) = proofs.rfind(|(_, proof)| self.has_newest_children(proof))?;
         Some((*version, proof.clone()))
+    }
+
+    /// Whether the newest version of a plan has succeeded in a drill that avoided its steps that are not idempotent.
+    pub fn is_rehearsed(&self, plan: &str) -> bool {
+        let rehearsal = self.plans.get(plan).and_then(|history| history.rehearsal.as_ref());
+        rehearsal.zip(self.newest_version(plan)).is_some_and(|((version, proof), newest)| {
+            *version == newest.version && self.has_newest_children(proof)
+        })
+    }
+
+    fn has_newest_children(&self, proof: &Proof) -> bool {
+        let mut children = proof.children.iter();
+        children.all(|(child, version)| {
+            self.newest_version(child).is_some_and(|newest| newest.version == *version)
+        })
     }
 
     /// Notes what a run proves that has just ended.
@@ -40,6 +52,7 @@ impl State {
         {
             return;
         }
+        let is_rehearsal = self.rules().limits_claims() && run.has_avoided_risks(&self.plans);
         // A `finally` is a run of its own, so its child plans are not among the pins.
         let mut used = self.with_descendants(self.version_of(run).plan.child_plans());
         used.remove(&run.plan);
@@ -49,8 +62,10 @@ impl State {
             let mut children = used.clone();
             children.remove(plan);
             let proof = Proof { run: Some(run.id.clone()), wall_ms: at.stamp.wall_ms, children };
-            if let Some(history) = self.plans.get_mut(plan) {
-                history.proofs.insert(version, proof);
+            match self.plans.get_mut(plan) {
+                Some(history) if is_rehearsal => history.rehearsal = Some((version, proof)),
+                Some(history) => _ = history.proofs.insert(version, proof),
+                None => {}
             }
         }
     }

@@ -7,6 +7,7 @@ use baton_plan::Automation;
 use baton_plan::automation::{Kind, Notification, NotificationEvent};
 
 use crate::apply::start::Start;
+use crate::automations::state::SentPage;
 use crate::log::{Event, Moment, Request, RunStatus, SYSTEM_OPERATOR, TimelineEntry};
 use crate::plans::kind::PlanKind;
 use crate::run::scope;
@@ -14,6 +15,8 @@ use crate::run::state::Run;
 use crate::run::view::calls::Call;
 use crate::state::State;
 use crate::triggers::message::NotificationMessage;
+
+const MAX_PAGE_CHARS: usize = 400;
 
 impl State {
     /// Starts a run for each notification that subscribes to this message.
@@ -46,6 +49,18 @@ impl State {
     }
 
     pub(crate) fn send(&mut self, at: Moment, notice: &NotificationMessage, names: Vec<String>) {
+        use NotificationEvent::{Succeeded, Takeover, Undone, Watched};
+        let is_trouble = !matches!(notice.occasion, Succeeded | Takeover | Undone | Watched);
+        if is_trouble && !names.is_empty() && self.rules().watches_clients() {
+            let about = if notice.run.is_empty() { String::new() } else { format!(" of {}", notice.run) };
+            let text = format!("{}{about}: {}", notice.occasion.word(), notice.reason);
+            let text = text.chars().take(MAX_PAGE_CHARS).collect();
+            self.automations.keep_page(SentPage {
+                wall_ms: at.stamp.wall_ms,
+                text,
+                notifications: names.clone(),
+            });
+        }
         for name in names {
             let id = match notice.occasion {
                 NotificationEvent::RegionSilent => format!("{}/{}", notice.id, at.index),

@@ -99,8 +99,11 @@ impl State {
         let labels = BTreeMap::from([("region".to_owned(), region.clone())]);
         if condition.event == ServiceEvent::Down {
             let since_ms = records.down_since_ms(name, region)?;
-            let began_wall_ms =
-                at.stamp.wall_ms.checked_sub_unsigned(at.stamp.time_ms.saturating_sub(since_ms));
+            let served_ms = records.last_served_ms(name, region).filter(|_| self.rules().watches_clients());
+            let began_wall_ms = at
+                .stamp
+                .wall_ms
+                .checked_sub_unsigned(at.stamp.time_ms.saturating_sub(served_ms.unwrap_or(since_ms)));
             let text = match self.health_of(name, region) {
                 Health::RunOut => format!("the lease of {name} in {region} has run out"),
                 _ => format!("{name} is down in {region}"),

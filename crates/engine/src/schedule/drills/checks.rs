@@ -16,7 +16,7 @@ const AGE_PER_PAUSE: u64 = 1000;
 
 impl Transition<'_> {
     /// The index of one of the steps of the plan that carries out the drill.
-    fn drill_step(&self, name: &str) -> Option<StepIndex> {
+    pub(super) fn drill_step(&self, name: &str) -> Option<StepIndex> {
         self.run.drill_checks.as_ref()?;
         self.version(0).plan.steps.iter().position(|step| step.name == name)
     }
@@ -37,7 +37,8 @@ impl Transition<'_> {
         self.release_step(index);
         let state = self.state(index);
         (state.failures, state.losses, state.idle, state.not_before_ms) = (0, 0, true, now_ms + pause_ms);
-        let reason = format!("the system is steady; checked again after {}", format(pause_ms));
+        let found = if self.rules.limits_claims() { "the check has passed" } else { "the system is steady" };
+        let reason = format!("{found}; checked again after {}", format(pause_ms));
         self.set_status(index, Status::Waiting, Some(reason.into()));
         true
     }
@@ -54,7 +55,12 @@ impl Transition<'_> {
         let mut work =
             [Drill::PLAN_STEP, Drill::RECOVERY_STEP].into_iter().filter_map(|name| self.drill_step(name));
         if has_held && work.all(|index| self.run.steps[index].done) {
-            return self.succeed(index, Some("the system stayed steady".into()));
+            let reason = match state.attempt().map(|attempt| attempt.number) {
+                _ if !self.rules.limits_claims() => "the system stayed steady".to_owned(),
+                Some(1) => "its only check passed; a `canary` would show the time around it".to_owned(),
+                _ => "its checks passed; a `canary` would show the time between them".to_owned(),
+            };
+            return self.succeed(index, Some(reason.into()));
         }
         let due_ms = state.not_before_ms.max(state.runnable_ms.unwrap_or(self.run.started.stamp.time_ms));
         let patience_ms = self.duration_ms(index, self.work(index).timeout_ms) + MAX_CHECK_DELAY_MS;

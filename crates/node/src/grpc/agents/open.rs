@@ -34,7 +34,8 @@ impl Session {
         let cluster = &term.cluster;
         let held = hello.held.iter().map(convert::key).collect::<Vec<_>>();
         let (release, starts, answers_queries) = (hello.release.clone(), hello.starts, hello.answers_queries);
-        let (limits, is_leaving) = (Limits::of(&release), hello.leaving);
+        let (limits, is_leaving, sends_canaries) =
+            (Limits::of(&release), hello.leaving, hello.sends_canaries);
         let own = cluster.identity().cluster();
         if let Some(reason) = cluster.read(|state| {
             admission::certificate_mismatch(&caller, &hello)
@@ -88,6 +89,7 @@ impl Session {
             term.proposer.propose(convert::recount(instance.clone(), &recount)).await.ok()?;
         }
         term.questions.connect(&instance.agent, &outgoing, answers_queries);
+        term.canaries.connect(&instance.agent, &outgoing, sends_canaries);
         tracing::info!(agent = %instance.agent, "session opened");
         let (dispatcher, leaving) = (Dispatcher::new(version), false);
         let mut session =

@@ -96,6 +96,8 @@ rpcs! {
         Reads, Role("viewer"), handle_watch_run;
     get_events(GetEventsRequest) -> GetEventsResponse:
         Reads, Role("viewer"), handle_get_events;
+    get_run_context(GetRunContextRequest) -> RunContext:
+        Reads, Role("viewer"), handle_get_run_context;
     add_note(AddNoteRequest) -> AddNoteResponse:
         Changes, AnyRole, handle_add_note with caller, claims(operator);
     get_output(GetOutputRequest) -> GetOutputResponse:

@@ -344,6 +344,16 @@ impl OperatorService {
         let events = in_place(|| view::events(&run, after, limit, records));
         Ok(GetEventsResponse { events, more, revision })
     }
+
+    pub(super) async fn handle_get_run_context(
+        &self,
+        request: api::GetRunContextRequest,
+    ) -> Handled<api::RunContext> {
+        self.revision(false).await?;
+        let machine = self.cluster.machine();
+        let run = require_run(machine, &request.run, machine.run(&request.run))?;
+        Ok(machine.read(|state| view::clients::run_context(state, &run, crate::clock::wall_ms())))
+    }
 }
 
 /// Whether a region has never had a coordinator or an agent.

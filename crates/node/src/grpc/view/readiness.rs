@@ -200,7 +200,7 @@ fn age_warnings(state: &State, survey: &Survey, now_wall_ms: i64) -> impl Iterat
     let name = &survey.scenario.plan;
     let success = match state.readiness.plans.get(name).and_then(|successes| successes.last()) {
         None => Some("it has never succeeded, not even as a drill".to_owned()),
-        Some(_) if !state.is_proven(name) => Some(format!(
+        Some(_) if !state.is_proven(name) && !state.is_rehearsed(name) => Some(format!(
             "version {} is not proven: only earlier versions of it or of its child plans have succeeded",
             survey.version.version
         )),

@@ -8,6 +8,7 @@ use baton_engine::services::ManagedService;
 use baton_lease::Lease;
 use baton_plan::managed::ManagedSide;
 
+use super::clients;
 use super::readiness::{problem, recoveries};
 use crate::clock::wall_ms;
 
@@ -32,6 +33,12 @@ pub(crate) fn service(state: &State, name: &str) -> Option<api::ServiceView> {
             .iter()
             .flat_map(|managed| managed.file.sides.iter().map(|one| side(managed, one)))
             .collect(),
+        canary: clients::canary(record.clients()),
+        availability: state
+            .rules()
+            .watches_clients()
+            .then(|| clients::availability(record.clients(), now.wall_ms)),
+        outages: clients::outages(state, name, now.wall_ms, |_| true),
         problems: decision.problems.into_iter().map(problem).collect(),
         plans: state.plans_changing(name),
         data: service.data.clone(),

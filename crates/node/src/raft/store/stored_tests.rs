@@ -365,6 +365,7 @@ fn write_log(version: u32) -> Writer {
         }
         if version >= 6 {
             manage_notes(&mut writer);
+            watch_clients(&mut writer);
         }
         let (request, off, reason) = (writer.request(), true, "we move".to_owned());
         writer.apply(Command::SwitchAutomation { request, off, reason }).expect("automation is off");
@@ -634,6 +635,35 @@ fn manage_notes(writer: &mut Writer) {
             (writer.request(), "notes".into(), "why".into(), "salt".into());
         writer.apply(Command::Wish { request, service, wish, reason, salt }).expect("it is granted");
     }
+}
+
+/// Leaves an outage with a receipt, an open outage, and a failing canary.
+fn watch_clients(writer: &mut Writer) {
+    use baton_engine::clients::{CanaryFailure, CanaryResult, ClientNews, Receipt, Span, Trace};
+    let (at, sender) = (writer.state.stamp, String::from("north"));
+    let successors = [("west".to_owned(), true)].into();
+    let failure = CanaryFailure { since_ms: 5, is_refusal: false, message: "no answer".into(), successors };
+    let result = |failure| vec![CanaryResult { sender: sender.clone(), side: "east".into(), failure }];
+    let receipt =
+        Receipt { sender: sender.clone(), last: at, first: Some(at), acknowledged: 412, missing: Some(2) };
+    for news in [
+        ClientNews::Results(result(None)),
+        ClientNews::Began { last_wall_ms: Some(at.wall_ms), cause: "east is silent".into() },
+        ClientNews::Ended(vec![receipt]),
+        ClientNews::Results(result(Some(failure))),
+        ClientNews::Began { last_wall_ms: None, cause: "its canary fails".into() },
+        ClientNews::Page("its canary fails".into()),
+    ] {
+        let revision = writer.state.service("notes").expect("a service").1.clients().revision;
+        writer
+            .apply(Command::RecordClients { service: "notes".into(), revision, news })
+            .expect("it is recorded");
+    }
+    let span =
+        Span { target: "a".into(), first_ago_ms: 9, last_ago_ms: 7, sent_ago_ms: 8, requests: 3, missing: 1 };
+    let trace =
+        Trace { at, began_ago_ms: 10, spans: vec![span], counts_writes: true, failure: Some("late".into()) };
+    writer.apply(Command::RecordTrace { run: "none".into(), sender, trace }).expect_err("no such drill runs");
 }
 
 /// Every event of a version, in the order in which they are stored.

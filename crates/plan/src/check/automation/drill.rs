@@ -1,14 +1,14 @@
 //! Reads `kind: Drill`. A generated plan carries it out:
 //!
 //! ```text
-//!                ┌─ drill ──────────────┐
-//! steady-before ─┼─ expect ── recovery ─┼─ steady-after
-//!                └─ steady-during ──────┘
+//!                                 ┌─ drill ──────────────┐
+//! steady-before ── canary-before ─┼─ expect ── recovery ─┼─ canary-after ── steady-after
+//!                                 └─ steady-during ──────┘
 //! ```
 
 use std::collections::BTreeMap;
 
-use super::schedule;
+use super::{canary, schedule};
 use crate::automation::{About, Drill, Shuffle};
 use crate::check::field::{Field, optional};
 use crate::check::header;
@@ -26,6 +26,10 @@ const CHECK_INTERVAL_MS: u64 = 10_000;
 const CHECK_TIMEOUT: &str = "30s";
 /// How long a drill waits for the end of the expected run.
 const RECOVERY_TIMEOUT: &str = "24h";
+/// How long a drill waits for the first success of its canary.
+const CANARY_START_TIMEOUT: &str = "20s";
+/// How long a drill waits at its end for the canary to succeed again, unless its objective allows a longer gap.
+const CANARY_END_TIMEOUT_MS: u64 = 60_000;
 
 /// The keys that a check shares with a step.
 const CHECK_KEYS: [&str; 5] = ["region", "command", "http", "timeout", "retry"];
@@ -33,7 +37,12 @@ const CHECK_KEYS: [&str; 5] = ["region", "command", "http", "timeout", "retry"];
 /// A key of a mapping, with its value.
 type Entry = (Key, Node);
 
-pub(super) fn read(spec: Field<'_>, about: Option<About>, plan: Option<Plan>) -> Option<Drill> {
+pub(super) fn read(
+    spec: Field<'_>,
+    about: Option<About>,
+    plan: Option<Plan>,
+    request: Option<Plan>,
+) -> Option<Drill> {
     let fields = spec.fields(&DRILL_SPEC)?;
     let target = fields.get("plan").and_then(read_name);
     let modes = [("graceful", true), ("ungraceful", false)];
@@ -56,6 +65,7 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, plan: Option<Plan>) ->
         let objectives = field.fields(&DRILL_OBJECTIVES);
         objectives.and_then(|fields| fields.get("rto")).and_then(read_duration);
     }
+    let canary = canary::of_drill(&fields, request);
     Some(Drill {
         about: about?,
         target: target?,
@@ -71,6 +81,7 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, plan: Option<Plan>) ->
         undoes_afterwards: Since(undoes.unwrap_or(false)),
         except: Since(except),
         shuffle: Since(shuffle),
+        canary: Since(canary?.map(Box::new)),
     })
 }
 
@@ -119,10 +130,19 @@ pub(super) fn as_plan(document: &Node) -> Node {
     let steady = || [vec![nodes.idempotent()], nodes.copy_entries(&CHECK_KEYS, Some("steady"))].concat();
     let is_steady = nodes.child_node("steady").is_some();
     let restores = || (nodes.child_node("afterwards").and_then(Node::text) == Some("undo")).then(undo);
-    let first: &[&str] = if is_steady { &["steady-before"] } else { &[] };
+    let mut first: &[&str] = if is_steady { &["steady-before"] } else { &[] };
     let (mut steps, mut last) = (Vec::new(), vec![Drill::PLAN_STEP]);
     if is_steady {
         steps.push(step("steady-before", &[], steady()));
+    }
+    let has_canary = nodes.child_node("canary").is_some();
+    if has_canary {
+        steps.push(step(
+            Drill::CANARY_BEFORE_STEP,
+            first,
+            vec![nodes.text_entry("wait", CANARY_START_TIMEOUT)],
+        ));
+        first = &[Drill::CANARY_BEFORE_STEP];
     }
     if let Some(check) = check_during(&nodes) {
         steps.push(step(Drill::DURING_STEP, first, [vec![nodes.idempotent(), undo()], check].concat()));
@@ -142,6 +162,14 @@ pub(super) fn as_plan(document: &Node) -> Node {
         steps.push(step(Drill::RECOVERY_STEP, &[Drill::EXPECT_STEP], wait(RECOVERY_TIMEOUT)));
         last.push(Drill::RECOVERY_STEP);
     }
+    let objective = |key: &str| nodes.child_node("objectives")?.child_node(key);
+    if has_canary {
+        let gap_ms = objective("gap").and_then(|gap| duration::parse(gap.text()?).ok());
+        let wait =
+            nodes.text_entry("wait", &duration::format(CANARY_END_TIMEOUT_MS.max(gap_ms.unwrap_or(0))));
+        steps.push(step(Drill::CANARY_AFTER_STEP, &last, [wait].into_iter().chain(restores()).collect()));
+        last = vec![Drill::CANARY_AFTER_STEP];
+    }
     if is_steady {
         steps.push(step("steady-after", &last, steady().into_iter().chain(restores()).collect()));
     }
@@ -149,8 +177,8 @@ pub(super) fn as_plan(document: &Node) -> Node {
     if !declared.is_empty() {
         spec.push(nodes.entry("params", nodes.map(declared)));
     }
-    if nodes.child_node("objectives").is_some() {
-        spec.extend(nodes.copy_entries(&["objectives"], None));
+    if objective("rto").is_some() {
+        spec.push(nodes.entry("objectives", nodes.map(nodes.copy_entries(&["rto"], Some("objectives")))));
         let stop = vec![nodes.text_entry("stop", Drill::PLAN_STEP)];
         spec.push(nodes.entry("clock", nodes.map(stop)));
     }

@@ -8,7 +8,9 @@ mod verbs;
 use std::collections::BTreeSet;
 
 use self::drivers::Driver;
+pub(super) use self::drivers::driver_canary;
 use self::verbs::Verbs;
+pub(super) use self::verbs::with_variables;
 use super::service::{self, MIN_INTERVAL_MS};
 use crate::automation::About;
 use crate::check::field::{Field, optional};
@@ -78,6 +80,7 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>) -> Option<Service> {
         join_plan: None,
         needs,
         managed: Some(Box::new(managed)),
+        canary: None,
     })
 }
 

@@ -72,6 +72,7 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, plan: Option<Plan>) ->
         join_plan,
         needs,
         managed: None,
+        canary: None,
     })
 }
 
@@ -99,7 +100,11 @@ pub(super) fn lease(field: Field<'_>, is_pair: bool) -> Option<u64> {
 }
 
 /// Reads a list of different names. `what` is the kind of thing that they name.
-fn names(field: Field<'_>, what: &str, read: &dyn Fn(Field<'_>) -> Option<String>) -> Option<Vec<String>> {
+pub(super) fn names(
+    field: Field<'_>,
+    what: &str,
+    read: &dyn Fn(Field<'_>) -> Option<String>,
+) -> Option<Vec<String>> {
     let items = field.read_items(&format!("write the {what}s in brackets, with commas between them"));
     if items.len() > MAX_NAMES as usize {
         let message = format!("the list has {} {what}s, and the limit is {MAX_NAMES}", items.len());

@@ -1,4 +1,4 @@
-//! The built-in drivers. A driver is a file with `params`, and with the `commands` that a user would otherwise write.
+//! The built-in drivers. A driver is a file with `params`, and with the `commands` and the `canary` that a user would otherwise write.
 
 use crate::check::field::Field;
 use crate::check::param;
@@ -13,6 +13,12 @@ const DRIVERS: [(&str, &str); 1] =
 pub(super) struct Driver {
     pub(super) params: Vec<Param>,
     file: Node,
+}
+
+/// The request that the driver with this name brings.
+pub(in crate::check::automation) fn driver_canary(name: &str) -> Option<Node> {
+    let (_, source) = DRIVERS.iter().find(|(own, _)| *own == name)?;
+    document::parse(source).ok()?.child_node("canary").cloned()
 }
 
 impl Driver {

@@ -108,7 +108,10 @@ pub(super) fn as_probe(verb: StepTemplate) -> Option<Probe> {
     Some(Probe { command, timeout_ms: verb.work.timeout_ms })
 }
 
-pub(super) fn with_variables(command: Command, mut variables: Vec<(String, Template)>) -> Command {
+pub(in crate::check::automation) fn with_variables(
+    command: Command,
+    mut variables: Vec<(String, Template)>,
+) -> Command {
     match command {
         Command::Native(_) => command,
         Command::Secretive { run, secrets } => {

@@ -1,0 +1,13 @@
+//! What clients see: the results of canaries, and the outages of services.
+//!
+//! | file | decides or holds |
+//! |---|---|
+//! | `trace` | the requests of one agent: their gaps, their missing writes, and targets that succeed together |
+//! | `state` | the results of a service's canary, and its outages |
+
+mod state;
+mod trace;
+
+pub(crate) use state::EndedRun;
+pub use state::{CanaryFailure, CanaryResult, ClientNews, Clients, Outage, Receipt};
+pub use trace::{Gap, Span, Trace};

@@ -1,0 +1,106 @@
+//! What the recorded results of a service's canary mean.
+
+use baton_engine::State;
+use baton_engine::clients::{CanaryFailure, CanaryResult, Clients};
+use baton_engine::managed::Question;
+use baton_plan::canary::Canary;
+
+use crate::problems::{Finding, PATIENCE_MS};
+
+/// The results for the sides that should serve.
+pub(crate) struct Results<'a> {
+    name: &'a str,
+    file: Option<&'a Canary>,
+    record: &'a Clients,
+    all: Vec<&'a CanaryResult>,
+    /// The present leader has recorded them.
+    is_current: bool,
+}
+
+impl<'a> Results<'a> {
+    pub(crate) fn of(state: &'a State, name: &str) -> Option<Results<'a>> {
+        let (service, record) = state.service(name)?;
+        let (clients, sides) = (record.clients(), record.wanted_sides());
+        Some(Results {
+            name: &service.about.name,
+            file: service.canary.as_deref(),
+            record: clients,
+            all: clients.results.iter().filter(|result| sides.contains(&result.side.as_str())).collect(),
+            is_current: clients.recorded.1 == state.leader.term,
+        })
+    }
+
+    pub(crate) fn has_success(&self) -> bool {
+        self.all.iter().any(|result| result.failure.is_none())
+    }
+
+    fn failures(&self) -> impl Iterator<Item = (&'a CanaryResult, &'a CanaryFailure)> {
+        self.all.iter().filter_map(|result| Some((*result, result.failure.as_ref()?)))
+    }
+
+    /// The failures of senders that have succeeded before, if none succeeds and no server refuses them.
+    fn unserved(&self) -> Vec<(&'a CanaryResult, &'a CanaryFailure)> {
+        let proven = Vec::from_iter(
+            self.failures().filter(|(result, _)| self.record.worked.contains_key(&result.sender)),
+        );
+        if self.has_success() || proven.iter().any(|(_, failure)| failure.is_refusal) {
+            Vec::new()
+        } else {
+            proven
+        }
+    }
+
+    /// Why no client is served, if the canary shows that.
+    pub(crate) fn outage(&self) -> Option<String> {
+        let unserved = self.unserved();
+        let (_, failure) = unserved.first()?;
+        let senders = Vec::from_iter(unserved.iter().map(|(result, _)| result.sender.as_str())).join(" and ");
+        Some(format!("its canary fails in {senders}: {}", failure.message))
+    }
+
+    /// The failures that speak for a move. Their senders have succeeded on this very side, so a move that has not helped causes no other.
+    pub(crate) fn witnesses(&self) -> impl Iterator<Item = &'a CanaryFailure> {
+        let counts = |result: &CanaryResult| {
+            self.is_current && self.record.worked.get(&result.sender) == Some(&result.side)
+        };
+        self.unserved().into_iter().filter(move |(result, _)| counts(result)).map(|(_, failure)| failure)
+    }
+
+    /// One problem for each sender that fails. One that has never succeeded calls a person only if all fail.
+    pub(crate) fn findings(&self, now_ms: u64) -> Vec<Finding> {
+        let name = self.name;
+        let finding = |(CanaryResult { sender, side, .. }, failure): (&CanaryResult, &CanaryFailure)| {
+            let has_worked = self.record.worked.contains_key(sender);
+            let text = match has_worked {
+                true => format!("the canary of {name} in {sender} fails on {side}: {}", failure.message),
+                false => format!(
+                    "the canary of {name} in {sender} has never succeeded: {}. Correct that, or name other regions in `canary.from`",
+                    failure.message
+                ),
+            };
+            let needs_person =
+                (has_worked || !self.has_success()) && now_ms >= failure.since_ms + PATIENCE_MS;
+            Finding { question: Question { text, next: format!("baton service show {name}") }, needs_person }
+        };
+        let relapses = self.record.keeps_relapsing(now_ms).then(|| {
+            let text =
+                format!("{name} was down three times in two minutes, and came back by itself each time");
+            Finding {
+                question: Question { text, next: format!("baton service show {name}") },
+                needs_person: true,
+            }
+        });
+        self.failures().map(finding).chain(relapses).collect()
+    }
+
+    /// The problem of a canary that a region of `from` does not send.
+    pub(crate) fn absence(&self, state: &State) -> Option<Finding> {
+        let has_agent = |region: &&String| state.agents.has_live_in(region);
+        let absent = self.file?.from.iter().find(|region| !has_agent(region))?;
+        let text = format!("{absent} has no agent that could send the canary of {}", self.name);
+        Some(Finding {
+            question: Question { text, next: "baton agent list".to_owned() },
+            needs_person: false,
+        })
+    }
+}

@@ -1,0 +1,143 @@
+//! Who sends the canary of a service, and what the leader records about its clients.
+
+use std::collections::BTreeMap;
+
+use baton_engine::clients::{CanaryResult, ClientNews, Clients, Gap, Outage, Receipt, Trace};
+use baton_engine::managed::Health;
+use baton_engine::{Stamp, State};
+use baton_plan::canary::MAX_SENDERS;
+
+use crate::health::Judged;
+
+/// A gap that no leader has seen counts as an outage from this length on.
+const MIN_UNSEEN_GAP_MS: u64 = 3000;
+/// Agents find a new leader and report within this time.
+const REPORT_DELAY_MS: u64 = 3000;
+
+/// The last report of one sender.
+#[derive(Debug, Clone, Default)]
+pub struct Sample {
+    /// Its region.
+    pub sender: String,
+    /// Its successes.
+    pub trace: Trace,
+    /// One for each side that it has asked for long enough.
+    pub results: Vec<CanaryResult>,
+}
+
+/// The regions that send the canary of a service, each with its agent. `agents` has those that can, by region.
+pub fn senders<'a>(
+    state: &'a State,
+    name: &str,
+    agents: &BTreeMap<&'a str, Vec<&'a str>>,
+) -> Vec<(&'a str, &'a str)> {
+    let Some((service, record)) = state.service(name) else { return Vec::new() };
+    let sides = record.wanted_sides();
+    let Some(canary) = service.canary.as_ref().filter(|_| !sides.is_empty()) else { return Vec::new() };
+    let host_agent = |region: &str| Some(service.managed.as_ref()?.side(region)?.agent.as_str());
+    let agent_in = |region: &'a str| {
+        let all = agents.get(region)?;
+        Some((region, host_agent(region).filter(|own| all.contains(own)).or(all.first().copied())?))
+    };
+    if !canary.from.is_empty() {
+        return canary.from.iter().filter_map(|region| agent_in(region)).collect();
+    }
+    let others = agents.keys().copied().filter(|region| !service.regions.iter().any(|own| own == region));
+    let regions = service.regions.iter().map(String::as_str).chain(others);
+    let mut chosen = Vec::from_iter(regions.filter_map(agent_in).take(MAX_SENDERS));
+    // A server's own host passes firewalls that stop its clients. After a failover, it first counts its writes to the old side.
+    let is_counting = record.clients().open_outage().is_some_and(|outage| outage.sides != sides);
+    if chosen.len() == MAX_SENDERS && !is_counting {
+        chosen.retain(|(region, agent)| !(sides.contains(region) && host_agent(region) == Some(agent)));
+    }
+    chosen
+}
+
+/// What the log lacks about the clients of a service. `is_complete`: each sender has a sample. `term_began_ms` is cluster time.
+pub fn client_news(
+    state: &State,
+    name: &str,
+    (samples, is_complete): (&[Sample], bool),
+    term_began_ms: u64,
+    now: Stamp,
+) -> Option<ClientNews> {
+    let (clients, judged) = (state.service(name)?.1.clients(), Judged::of(state, name, now)?);
+    let is_informed = is_complete || now.time_ms >= term_began_ms + REPORT_DELAY_MS;
+    let health = judged.health();
+    if clients.open_outage().is_none() {
+        if let Some(gap) = unseen_gap(clients, samples).filter(|_| is_informed) {
+            let cause = "its canary failed while the coordinators could record nothing".to_owned();
+            return Some(ClientNews::Began { last_wall_ms: Some(gap.from.wall_ms), cause });
+        } else if health == Health::Down {
+            let successes = samples.iter().filter_map(|sample| Some(sample.trace.gaps().pop()?.from.wall_ms));
+            return Some(ClientNews::Began { last_wall_ms: successes.max(), cause: judged.cause() });
+        }
+    }
+    if !is_informed {
+        return None;
+    }
+    let results = Vec::from_iter(samples.iter().flat_map(|sample| sample.results.clone()));
+    let is_inherited =
+        clients.recorded.1 != state.leader.term && results.iter().any(|one| one.failure.is_some());
+    if is_inherited || !results.iter().map(essence).eq(clients.results.iter().map(essence)) {
+        return Some(ClientNews::Results(results));
+    }
+    if let Some(outage) = clients.open_outage().filter(|_| !matches!(health, Health::Down | Health::Unknown))
+        && is_complete
+        && samples.iter().all(|sample| has_seen_the_end(sample, outage))
+    {
+        return Some(ClientNews::Ended(
+            samples.iter().filter_map(|sample| receipt(sample, outage)).collect(),
+        ));
+    }
+    judged.canary_page().filter(|_| !clients.is_paged).map(ClientNews::Page)
+}
+
+/// The part of a result whose change enters the log.
+fn essence(result: &CanaryResult) -> impl PartialEq {
+    (
+        &result.sender,
+        &result.side,
+        result.failure.as_ref().map(|failure| (failure.is_refusal, &failure.successors)),
+    )
+}
+
+/// A gap of all senders that began after the last record, and has ended.
+fn unseen_gap(clients: &Clients, samples: &[Sample]) -> Option<Gap> {
+    let ended_ms = clients.outages.back().and_then(|outage| outage.ended).map_or(0, |ended| ended.wall_ms);
+    let known_ms = clients.recorded.0.wall_ms.max(ended_ms);
+    let is_unseen =
+        |gap: &Gap| gap.until.is_some() && gap.ms >= MIN_UNSEEN_GAP_MS && gap.from.wall_ms > known_ms;
+    let working = samples.iter().filter(|sample| !sample.trace.spans.is_empty());
+    let gaps =
+        working.map(|sample| sample.trace.gaps().into_iter().rfind(is_unseen)).collect::<Option<Vec<_>>>()?;
+    let latest = gaps.iter().max_by_key(|gap| gap.from.wall_ms)?;
+    gaps.iter()
+        .all(|gap| gap.until.is_some_and(|until| until.wall_ms > latest.from.wall_ms))
+        .then_some(*latest)
+}
+
+/// Whether a sender has succeeded since the outage was found, or fails by itself.
+fn has_seen_the_end(sample: &Sample, outage: &Outage) -> bool {
+    sample.trace.has_succeeded_since(outage.found_ms)
+        || sample.results.iter().any(|result| result.failure.is_some())
+}
+
+fn receipt(Sample { sender, trace, .. }: &Sample, outage: &Outage) -> Option<Receipt> {
+    let is_within = |gap: &Gap| match gap.until {
+        Some(until) => until.wall_ms > outage.began_wall_ms,
+        None => !trace.has_succeeded_since(outage.found_ms),
+    };
+    let gaps = Vec::from_iter(trace.gaps().into_iter().filter(is_within));
+    let (longest, first_ms) = (gaps.iter().max_by_key(|gap| gap.ms)?, gaps.first()?.from.wall_ms);
+    let (before, after): (Vec<_>, Vec<_>) =
+        trace.spans.iter().partition(|span| trace.stamp(span.first_ago_ms).wall_ms <= first_ms);
+    Some(Receipt {
+        sender: sender.clone(),
+        last: longest.from,
+        first: longest.until,
+        acknowledged: before.iter().map(|span| span.requests).fold(0, u64::saturating_add),
+        missing: (trace.counts_writes && longest.until.is_some())
+            .then(|| after.iter().map(|span| span.missing).fold(0, u64::saturating_add)),
+    })
+}

@@ -1,0 +1,40 @@
+//! Sentences about what clients have seen.
+
+use baton_client::view::{Availability, Outage, Receipt};
+
+use crate::format::span;
+
+/// Such as "clients in north had no write for 7.2s; 0 of 412 acknowledged writes are missing; at most 2.0s were announced".
+pub fn format_receipt(outage: &Outage) -> String {
+    let counted = outage.receipts.iter().filter_map(|receipt| Some((receipt.missing?, receipt.acknowledged)));
+    let writes = counted.reduce(|(missing, all), more| (missing + more.0, all + more.1));
+    let what = if writes.is_some() { "write" } else { "answer" };
+    let gap = |Receipt { from, gap_ms, .. }: &Receipt| match gap_ms {
+        Some(ms) => format!("clients in {from} had no {what} for {}", span(*ms)),
+        None => format!("clients in {from} still failed at its end"),
+    };
+    let mut parts = Vec::from_iter(outage.receipts.iter().map(gap));
+    if parts.is_empty() {
+        let length = span(outage.lasted_ms);
+        parts.push(match outage.ended_at {
+            Some(_) => format!("it was down for about {length}, and no canary has measured that"),
+            None => format!("it has been down for {length}"),
+        });
+    }
+    parts.extend(writes.map(|(missing, all)| format!("{missing} of {all} acknowledged writes are missing")));
+    parts.extend(outage.has_promoted.then(|| match outage.announced_loss_ms {
+        Some(0) => "no loss was announced".to_owned(),
+        Some(ms) => format!("at most {} were announced", span(ms)),
+        None => "an unknown loss was announced".to_owned(),
+    }));
+    parts.join("; ")
+}
+
+/// The share of the time in which the service was not down, rounded down, as in `99.997 %`.
+pub fn format_availability(Availability { watched_ms, down_ms, .. }: Availability) -> String {
+    let down = (u128::from(down_ms) * 100_000).div_ceil(watched_ms.max(1).into());
+    match 100_000_u128.saturating_sub(down) {
+        100_000 => "100 %".to_owned(),
+        share => format!("{}.{:03} %", share / 1000, share % 1000),
+    }
+}

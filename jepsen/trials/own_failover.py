@@ -1,0 +1,85 @@
+"""Follows `cluster/own-failover.md` with real etcd and Patroni, beside a client of its own."""
+
+import itertools
+import json
+import re
+import threading
+import time
+import urllib.request
+from contextlib import suppress
+
+from lab import postgres
+from lab.cluster import Cluster
+from lab.postgres import Postgres
+from lab.servers import request, start_etcd, start_patroni
+from lab.system import PROJECT, Json, edit, run, wait_for
+from lab.world import ADDRESS, REGIONS, ROOT, World, install, write_file
+from trials.trial import Group
+
+PAGE = (PROJECT / "cluster/own-failover.md").read_text()
+PLAN, ETCD, PATRONI = re.findall(r"(?ms)^```yaml\n(.*?)^```", PAGE)
+MAX_GAP_ERROR_S = 0.3
+
+
+class Site:
+    def __init__(self, world: World) -> None:
+        self.world = world
+        for region in REGIONS:
+            start_etcd(world, region, REGIONS)
+        self.cluster = Cluster(world, "regional", agent_flags={"east": "--faults freeze"})
+        install("systemctl", f'cat "{ROOT}/$5.pid"')
+        self.cluster.register("Plan", PLAN)
+        wait_for("etcd", lambda: request("east", 2379, "health"))
+
+    def drill(self, text: str, unit: str) -> Json:
+        write_file(f"{unit}.pid", f"{self.world.processes[unit, 'east'].pid}\n")
+        name = self.cluster.json("apply", "-", text=text) and re.findall(r"name: ([\w-]+)", text)[0]
+        print(self.cluster.baton("drill", "run", name, "--yes", check=False))
+        return dict(json.loads(self.cluster.baton("drill", "report", name, "-o", "json", check=False)))
+
+
+group = Group("own-failover", ["etcd", "etcdctl"], Site)
+
+
+def keep_putting(answers: list[float]) -> None:
+    """Sends a request to each member every 50 ms, whether earlier ones hang or not."""
+
+    def put(region: str) -> None:
+        with suppress(OSError):
+            urllib.request.urlopen(f"http://{ADDRESS[region]}:2379/v3/kv/put", b'{"key": "YQ=="}', timeout=1).close()
+            answers.append(time.monotonic())
+
+    for region in itertools.cycle(REGIONS):
+        threading.Thread(target=put, args=(region,), daemon=True).start()
+        time.sleep(0.05 / len(REGIONS))
+
+
+@group.trial()
+def etcd(site: Site) -> None:
+    members = ",".join(f"{ADDRESS[region]}:2379" for region in REGIONS)
+    east = int(json.loads(request("east", 2379, "v3/maintenance/status", {}))["header"]["member_id"])
+    answers: list[float] = []
+    threading.Thread(target=keep_putting, args=(answers,), daemon=True).start()
+    for _ in range(3):
+        wait_for("east to lead", lambda: run("etcdctl", "--endpoints", members, "move-leader", f"{east:x}"))
+        answers.clear()
+        report = site.drill(ETCD, "etcd")
+        gap_s = max(later - earlier for earlier, later in itertools.pairwise(sorted(answers)))
+        print(f"the client's gap is {gap_s:.2f} s, and the drill's {report['canary']['gap_ms'] / 1000:.2f} s")
+        assert report["verdict"] == "passed" and report["canary"]["missing"] == 0, report
+        assert gap_s > 0.5 and abs(report["canary"]["gap_ms"] / 1000 - gap_s) <= MAX_GAP_ERROR_S
+    write_file("report.html.log", site.cluster.baton("run", "report", report["run"], "--format", "html"))
+
+
+@group.trial(needs=("patroni", *postgres.NEEDS))
+def patroni(site: Site) -> None:
+    east, west = Postgres("east"), Postgres("west")
+    shared = {"ttl": 20, "loop_wait": 2, "retry_timeout": 3, "postgresql": {"use_pg_rewind": True}}
+    for server, role in ((east, "primary"), (west, "replica")):
+        start_patroni(site.world, server, REGIONS, shared, {"parameters": {"unix_socket_directories": "", "shared_buffers": "32MB"}})
+        wait_for(f"the {role}", lambda: request(server.region, 8008, role))
+    east.sql(re.findall(r"(?ms)^```sql\n(.*?)^```", PAGE)[0])
+    short = site.drill(edit(PATRONI, {"lasts: 40s": "lasts: 3s"}), "patroni")
+    assert short["verdict"] == "passed" and short["canary"]["overlap_ms"] == 0, short
+    long = site.drill(PATRONI, "patroni")
+    assert long["verdict"] == "failed" and long["canary"]["overlap_ms"] > 0 and long["canary"]["missing"] > 0, long
