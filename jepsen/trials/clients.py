@@ -197,7 +197,11 @@ def seconds_between(receipt: Json) -> float:
     return (first - last).total_seconds()
 
 
-@group.trial(REWINDS)
+# After so many failovers, a service is `degraded`.
+repeated = Group("clients", NEEDS, Shop)
+
+
+@repeated.trial(REWINDS)
 def receipts(shop: Shop) -> None:
     """The copy falls behind, and then the primary's host is lost. Its disk says which writes of the canaries are gone."""
     shop.manage()
@@ -278,4 +282,4 @@ def thousand(world: World) -> None:
     assert entries <= idle_entries + 1
 
 
-group.trials |= crowds.trials
+group.trials |= repeated.trials | crowds.trials

@@ -109,11 +109,16 @@ fn obey(running: &mut BTreeMap<String, Running>, order: Order, queries: &Rc<Quer
     let new =
         || Rc::new(RefCell::new(Trace::new(order.interval.as_millis() as u64, order.is_drill, now_ms())));
     let known = running.remove(&order.name);
-    if let Some(known) = known.as_ref().filter(|known| known.order.revision != order.revision) {
-        known.trace.borrow_mut().forget_counts();
-    }
+    let is_same_request = known.as_ref().is_some_and(|known| known.order.revision == order.revision);
+    let has_same_targets =
+        known.as_ref().is_some_and(|known| known.order.targets.keys().eq(order.targets.keys()));
     let (trace, order) = (known.map_or_else(new, |known| known.trace), Rc::new(order));
-    trace.borrow_mut().aim(order.targets.keys(), now_ms());
+    if !is_same_request {
+        trace.borrow_mut().forget_counts();
+    }
+    if !is_same_request || !has_same_targets {
+        trace.borrow_mut().aim(order.targets.keys(), now_ms());
+    }
     let has_room = open_files::allow(RESERVED_FILES + FILES_PER_CANARY * running.len() as u64);
     let mut targets = JoinSet::new();
     for (name, request) in &order.targets {

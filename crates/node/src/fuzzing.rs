@@ -38,6 +38,7 @@ fn convert_agent_message(instance: &AgentInstance, message: from_agent::Message)
             Some(Command::Ready { instance: instance.clone(), key, outputs: ready.outputs })
         }
         from_agent::Message::Report(report) => convert::report(instance.clone(), report).ok(),
+        from_agent::Message::CanaryReports(_) => None,
         from_agent::Message::Recount(recount) => Some(convert::recount(instance.clone(), &recount)),
     }
 }

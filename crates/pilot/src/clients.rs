@@ -11,6 +11,8 @@ use crate::health::Judged;
 
 /// A gap that no leader has seen counts as an outage from this length on.
 const MIN_UNSEEN_GAP_MS: u64 = 3000;
+/// The times of two reports can differ by this much. A gap that ends so soon after an outage has begun is that of the outage before.
+const SAME_MOMENT_MS: i64 = 1000;
 /// Agents find a new leader and report within this time.
 const REPORT_DELAY_MS: u64 = 3000;
 
@@ -87,7 +89,10 @@ pub fn client_news(
         && samples.iter().all(|sample| has_seen_the_end(sample, outage))
     {
         return Some(ClientNews::Ended(
-            samples.iter().filter_map(|sample| receipt(sample, outage)).collect(),
+            samples
+                .iter()
+                .filter_map(|sample| receipt(sample, outage.began_wall_ms, outage.found_ms))
+                .collect(),
         ));
     }
     judged.canary_page().filter(|_| !clients.is_paged).map(ClientNews::Page)
@@ -123,10 +128,10 @@ fn has_seen_the_end(sample: &Sample, outage: &Outage) -> bool {
         || sample.results.iter().any(|result| result.failure.is_some())
 }
 
-fn receipt(Sample { sender, trace, .. }: &Sample, outage: &Outage) -> Option<Receipt> {
+fn receipt(Sample { sender, trace, .. }: &Sample, began_wall_ms: i64, found_ms: u64) -> Option<Receipt> {
     let is_within = |gap: &Gap| match gap.until {
-        Some(until) => until.wall_ms > outage.began_wall_ms,
-        None => !trace.has_succeeded_since(outage.found_ms),
+        Some(until) => until.wall_ms > began_wall_ms + SAME_MOMENT_MS,
+        None => !trace.has_succeeded_since(found_ms),
     };
     let gaps = Vec::from_iter(trace.gaps().into_iter().filter(is_within));
     let (longest, first_ms) = (gaps.iter().max_by_key(|gap| gap.ms)?, gaps.first()?.from.wall_ms);
@@ -140,4 +145,25 @@ fn receipt(Sample { sender, trace, .. }: &Sample, outage: &Outage) -> Option<Rec
         missing: (trace.counts_writes && longest.until.is_some())
             .then(|| after.iter().map(|span| span.missing).fold(0, u64::saturating_add)),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use baton_engine::clients::Span;
+
+    use super::*;
+
+    #[test]
+    fn a_receipt_does_not_take_the_gap_of_the_outage_before() {
+        let at = Stamp { time_ms: 60_000, wall_ms: 60_000 };
+        let success = |ago_ms| Span {
+            first_ago_ms: ago_ms,
+            last_ago_ms: ago_ms,
+            sent_ago_ms: ago_ms,
+            ..Span::default()
+        };
+        let trace = Trace { at, spans: [25_000, 12_000, 0].map(success).into(), ..Trace::default() };
+        let receipt = receipt(&Sample { trace, ..Sample::default() }, 47_900, 51_000).expect("a receipt");
+        assert_eq!((receipt.last.wall_ms, receipt.first), (48_000, Some(at)));
+    }
 }

@@ -11,6 +11,8 @@ use crate::actions::canary::RequestError;
 const FAILING_MS: u64 = 2500;
 /// A refusal explains the failures that follow it within this time, which is longer than any request may take.
 const REFUSAL_MS: u64 = 11_000;
+/// In a drill, an answer that is later than this begins a new span, so that its gap is measured.
+const MAX_HIDDEN_DELAY_MS: u64 = 200;
 const MAX_SERVICE_SPANS: usize = 16;
 const MAX_DRILL_SPANS: usize = 400;
 
@@ -95,9 +97,11 @@ impl Trace {
         }
         let Some(target) = self.targets.get_mut(name) else { return };
         let missing = count.map_or(0, |count| self.counts.note(count, ticket.known));
-        let due_ms = if self.is_drill { target.since_ms } else { target.due_ms() };
-        let goes_on =
-            target.success.is_some() && target.failure.is_none() && now_ms < due_ms + 2 * self.interval_ms;
+        let late_ms = match self.is_drill {
+            true => target.since_ms + self.interval_ms + self.interval_ms.min(MAX_HIDDEN_DELAY_MS),
+            false => target.due_ms() + 2 * self.interval_ms,
+        };
+        let goes_on = target.success.is_some() && target.failure.is_none() && now_ms < late_ms;
         let sent_ms = ticket.sent_ms.max(target.success.map_or(0, |(sent_ms, _)| sent_ms));
         *target = Target { since_ms: now_ms, success: Some((sent_ms, latency_us)), ..Target::default() };
         self.successors.clear();
@@ -267,6 +271,14 @@ mod tests {
         trace.note_failure("east", early, RequestError::Unserved("no answer".into()), 2500);
         succeed(&mut trace, [3, 9]);
         assert_eq!(Vec::from_iter(trace.report(0, 9000).spans.iter().map(|span| span.requests)), [3, 1]);
+    }
+
+    #[test]
+    fn a_drill_measures_the_gap_before_a_late_answer() {
+        let mut trace = trace(true);
+        succeed(&mut trace, [1]);
+        trace.note_success("east", trace.ticket(2000), None, 400_000, 2400);
+        assert_eq!(trace.report(0, 2400).spans.len(), 2);
     }
 
     #[test]
