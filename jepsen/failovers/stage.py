@@ -104,7 +104,7 @@ class Stage:
         self.world.block(side, 5432, f"ip saddr {ADDRESS['outside']}")
 
     def block(self, side: str) -> None:
-        self.world.block(side, 5432)
+        self.world.block(side, 5432, "")
 
     def unblock(self, side: str) -> None:
         self.world.unblock(side)
