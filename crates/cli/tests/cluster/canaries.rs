@@ -138,7 +138,7 @@ fn a_drill_fails_with_lost_writes() {
 fn a_drill_that_avoids_every_step_that_is_not_idempotent_proves_nothing() {
     let cluster = Cluster::start(&[("w1", "west")], "");
     let steps = "[{name: check, region: west, idempotent: true, command: 'true'}, \
-        {name: promote, region: west, idempotent: false, command: 'true', inMode: {drill: {command: 'true', idempotent: true}}}]";
+        {name: promote, region: west, idempotent: false, command: 'exit 0', inMode: {drill: {command: 'true', idempotent: true}}}]";
     cluster.plan("move", &format!("  objectives: {{rto: 5m}}\n  drills: as-written\n  steps: {steps}\n"));
     cluster.baton(&["drill", "run", "move"]).success();
     cluster.baton(&["plan", "get", "move", "--proven"]).with_code(3);

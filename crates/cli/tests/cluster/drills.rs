@@ -46,7 +46,9 @@ fn a_drill_of_stand_ins_proves_nothing() {
     cluster.plan("restore", &format!("  objectives: {{rto: 5m}}\n  steps: [{step}]\n"));
     cluster.baton(&["drill", "run", "restore"]).success();
     cluster.baton(&["plan", "get", "restore", "--proven"]).with_code(3);
-    cluster.baton(&["report", "objectives", "--strict"]).fails_with(3, "stand-ins do not count");
+    cluster
+        .baton(&["report", "objectives", "--strict"])
+        .fails_with(3, "drills that replace or leave out steps do not count");
 }
 
 #[test]
@@ -165,17 +167,22 @@ fn a_drill_states_its_coverage_and_proves_only_its_version() {
         &cluster.baton(&["drill", "run", "shop"]).success().stdout,
         &["passed: 1 of 2 steps executed"],
     );
-    cluster.baton(&["run", "undo", "shop-2"]).success();
-    cluster.wait_for_run("shop-2", "undone");
-    assert_eq!(cluster.json(&["drill", "report", "shop-2"])["verdict"], "passed");
+    get().with_code(3);
+    report().fails_with(3, "leave out steps do not count");
+
+    register(look);
+    cluster.baton(&["drill", "run", "shop"]).success();
+    cluster.baton(&["run", "undo", "shop-3"]).success();
+    cluster.wait_for_run("shop-3", "undone");
+    assert_eq!(cluster.json(&["drill", "report", "shop-3"])["verdict"], "passed");
     assert_contains(&get().success().stdout, &["name: look"]);
     report().success();
 
-    register(look);
+    register(&look.replace("look", "see"));
     get().with_code(3);
-    cluster.baton(&["plan", "get", "shop@2", "--proven"]).success();
-    assert_eq!((&proven()["version"], &proven()["run"]), (&2.into(), &"shop-2".into()));
-    report().fails_with(3, "version 3 of plan shop is not proven");
+    cluster.baton(&["plan", "get", "shop@3", "--proven"]).success();
+    assert_eq!((&proven()["version"], &proven()["run"]), (&3.into(), &"shop-3".into()));
+    report().fails_with(3, "version 4 of plan shop is not proven");
 }
 
 #[test]
