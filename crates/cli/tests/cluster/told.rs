@@ -31,7 +31,10 @@ fn an_error_about_an_unknown_name_lists_the_known_ones() {
     let told = cluster.baton(&["run", "start", &plan, "--param", "to=wset", "--new-regions"]).success();
     assert!(told.stderr.contains("region wset") && told.stderr.contains("east, north, west"), "{told:?}");
     let told = cluster.baton(&["run", "start", &plan, "--param", "to=west"]).success();
-    assert_eq!(told.stderr, "");
+    assert_eq!(
+        told.stderr,
+        "version 1 of small is not proven: no run or drill has shown that its steps work\n"
+    );
     assert_eq!(cluster.step("small-2", "move")["region"], "west", "known before it begins");
 
     let list = |filter: &str, name: &str| cluster.baton(&["run", "list", filter, name]);
