@@ -62,6 +62,11 @@ def find_pids(*criteria: object) -> list[int]:
     return list(map(int, run("pgrep", *criteria, check=False).split()))
 
 
+def cpu_seconds(pid: int) -> float:
+    """The processor time of a process, and of its children that have ended."""
+    return sum(map(int, Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()[11:15])) / os.sysconf("SC_CLK_TCK")
+
+
 def send(pids: Iterable[int], what: signal.Signals) -> None:
     for pid in pids:
         with contextlib.suppress(ProcessLookupError):

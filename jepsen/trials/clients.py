@@ -8,14 +8,13 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from datetime import datetime
-from pathlib import Path
 
 from lab.client import Client, any_of
 from lab.cluster import Cluster
 from lab.postgres import BIN, NEEDS, Postgres, make_folder
 from lab.servers import Haproxy
-from lab.system import Json, attempt, holds_within, run, send, wait_for
-from lab.world import ADDRESS, ROOT, World, inside
+from lab.system import Json, attempt, cpu_seconds, find_pids, holds_within, run, send, wait_for
+from lab.world import ADDRESS, ROOT, World, frozen, inside
 from trials.managed import PAGES, REWINDS, Shop
 from trials.trial import Group, Suite
 
@@ -36,14 +35,6 @@ def await_canaries(shop: Shop) -> None:
         return results == [(shop.primary.region, None)] * 2 and all(one["ended_at"] for one in service["outages"])
 
     wait_for("both canaries", succeed)
-
-
-@contextmanager
-def freeze(shop: Shop) -> Iterator[None]:
-    pids = shop.primary.pids()
-    send(pids, signal.SIGSTOP)
-    yield
-    send(pids, signal.SIGCONT)
 
 
 @contextmanager
@@ -68,7 +59,7 @@ def fail_over(fault: Fault) -> Callable[[Shop], None]:
     return script
 
 
-group.add("frozen", fail_over(freeze), REWINDS, suite=Suite.TEST)
+group.add("frozen", fail_over(lambda shop: frozen(*shop.primary.pids())), REWINDS, suite=Suite.TEST)
 group.add("blocked", fail_over(block), REWINDS)
 
 
@@ -112,7 +103,7 @@ def exhaust_connections(shop: Shop) -> Iterator[None]:
     hogs = shop.world.spawn("hogs", "outside", "sh", script)
     yield
     os.killpg(hogs.pid, signal.SIGKILL)
-    send([int(pid) for pid in run("pgrep", "--full", "postgres: .* 10.0.4.5.* SELECT").split()], signal.SIGTERM)
+    send(find_pids("--full", "postgres: .* 10.0.4.5.* SELECT"), signal.SIGTERM)
 
 
 @contextmanager
@@ -255,13 +246,10 @@ crowds = Group("clients", ["haproxy"], lambda world: world)
 def thousand(world: World) -> None:
     """Prints the processor time of 1,000 canaries. They write nothing to the log."""
 
-    def seconds(pid: int) -> float:
-        return sum(map(int, Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()[11:13])) / os.sysconf("SC_CLK_TCK")
-
     def measure() -> tuple[dict[str, float], int]:
         def read() -> tuple[dict[str, float], int]:
             index = max(one["applied"] for one in cluster.json("cluster", "status")["members"])
-            return {"-".join(key): seconds(process.pid) for key, process in world.processes.items() if key[0] != "haproxy"}, index
+            return {"-".join(key): cpu_seconds(process.pid) for key, process in world.processes.items() if key[0] != "haproxy"}, index
 
         before, first = read()
         time.sleep(30)

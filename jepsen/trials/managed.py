@@ -10,7 +10,7 @@ from pathlib import Path
 from lab.client import TABLE, Client, any_of
 from lab.cluster import Cluster, find_processes
 from lab.postgres import NEEDS, Postgres, kit_values, make_folder, managed_spec
-from lab.system import Json, run, wait_for
+from lab.system import Json, cpu_seconds, run, wait_for
 from lab.world import ROOT, World, frozen, inside, mount_disk
 from trials.trial import Group, Suite
 
@@ -247,12 +247,9 @@ def slots(shop: Shop) -> None:
 def idle_cost(shop: Shop) -> None:
     """Prints the processor time of a host's agent and keeper with their children, and of the server's."""
 
-    def seconds(pid: int) -> float:
-        return sum(map(int, Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()[11:15])) / os.sysconf("SC_CLK_TCK")
-
     def used(server: Postgres) -> dict[str, float]:
         pids = {role: shop.world.processes[role, server.region].pid for role in ("agent", "keeper")} | {"server": server.pids()[0]}
-        return {name: seconds(pid) for name, pid in pids.items()}
+        return {name: cpu_seconds(pid) for name, pid in pids.items()}
 
     shop.manage()
     with shop.client.turn:

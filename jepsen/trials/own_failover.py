@@ -33,7 +33,8 @@ class Site:
 
     def drill(self, text: str, unit: str) -> Json:
         write_file(f"{unit}.pid", f"{self.world.processes[unit, 'east'].pid}\n")
-        name = self.cluster.json("apply", "-", text=text) and re.findall(r"name: ([\w-]+)", text)[0]
+        self.cluster.baton("apply", "-", text=text)
+        name = re.findall(r"name: ([\w-]+)", text)[0]
         print(self.cluster.baton("drill", "run", name, "--yes", check=False))
         return dict(json.loads(self.cluster.baton("drill", "report", name, "-o", "json", check=False)))
 
@@ -68,7 +69,6 @@ def etcd(site: Site) -> None:
         print(f"the client's gap is {gap_s:.2f} s, and the drill's {report['canary']['gap_ms'] / 1000:.2f} s")
         assert report["verdict"] == "passed" and report["canary"]["missing"] == 0, report
         assert gap_s > 0.5 and abs(report["canary"]["gap_ms"] / 1000 - gap_s) <= MAX_GAP_ERROR_S
-    write_file("report.html.log", site.cluster.baton("run", "report", report["run"], "--format", "html"))
 
 
 @group.trial(needs=("patroni", *postgres.NEEDS))
