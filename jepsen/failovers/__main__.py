@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from functools import partial
 
 from failovers import compare, soak, stories, story
+from failovers.layout import LAYOUTS
 from failovers.pair import SYSTEMS
 from failovers.table import render_table
 from lab import postgres
@@ -13,25 +14,18 @@ from lab.launch import K, T, add_flags, explain_missing, play_all, positive
 from lab.world import World
 
 
-def read_story(text: str) -> story.Story:
-    try:
-        return story.find(text)
-    except ValueError as error:
-        raise argparse.ArgumentTypeError(error) from None
-
-
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="scripts/failovers", description=__doc__)
     commands = parser.add_subparsers(required=True, metavar="COMMAND")
     comparison = commands.add_parser("compare", help="seconds without a write, under Baton and Patroni")
-    comparison.add_argument("--systems", nargs="+", choices=SYSTEMS, default=list(SYSTEMS))
-    comparison.add_argument("--faults", nargs="+", choices=compare.FAULTS, default=compare.FAULTS)
+    comparison.add_argument("--systems", nargs="+", choices=SYSTEMS, default=["baton", "patroni", "patroni-fast"])
+    comparison.add_argument("--faults", nargs="+", choices=compare.FAULTS, default=[fault for fault in compare.FAULTS if fault != "site"])
     comparison.add_argument("--rounds", type=positive, default=5)
-    telling = commands.add_parser("stories", help="sequences of faults and repairs: does the pair recover without a person?")
-    telling.add_argument("stories", nargs="*", type=read_story, metavar="STORY", help="a name, random-SEED, or steps such as 'off east; 8; on east' (default: the whole table)")
+    telling = commands.add_parser("stories", help="sequences of faults and repairs: does the service recover without a person?")
+    telling.add_argument("stories", nargs="*", metavar="STORY", help="a name, random-SEED, or steps such as 'off east; 8; on east' (default: the whole table)")
     telling.add_argument("--systems", nargs="+", choices=SYSTEMS, default=["baton", "patroni-fast"])
     telling.add_argument("--random", type=positive, default=0, metavar="COUNT", help="play this many random stories, from --seed on")
-    telling.add_argument("--patience", type=positive, default=90, metavar="SECONDS", help="how long the pair may need after the last step (default: 90)")
+    telling.add_argument("--patience", type=positive, default=90, metavar="SECONDS", help="how long the service may need after the last step (default: 90)")
     telling.add_argument("--list", action="store_true", help="print the steps of the stories, and play nothing")
     faults = commands.add_parser("faults", help="random faults: one writer, and no loss beyond the announced one")
     faults.add_argument("--count", type=positive, default=100, help="how many faults; each takes the next seed")
@@ -39,6 +33,8 @@ def parse_arguments() -> argparse.Namespace:
     faults.add_argument("--targets", nargs="+", choices=soak.TARGETS, default=soak.TARGETS)
     harmless = commands.add_parser("harmless", help="single failures of Baton's processes: no client sees an error")
     harmless.add_argument("--minutes", type=positive, default=30)
+    for command in (comparison, telling):
+        command.add_argument("--layout", choices=LAYOUTS, default="pair", help="trio: two servers in east, one in west, and the coordinators elsewhere")
     for command in (faults, harmless):
         command.add_argument("--synchronous", action="store_true", help="commits wait for the standby")
         command.set_defaults(systems=["baton"])
@@ -47,7 +43,12 @@ def parse_arguments() -> argparse.Namespace:
     for command, handle in ((comparison, handle_compare), (telling, handle_stories), (faults, handle_faults), (harmless, handle_harmless)):
         add_flags(command, "target/dist/baton")
         command.set_defaults(handle=handle)
-    return parser.parse_args()
+    flags = parser.parse_args()
+    try:
+        flags.stories = [story.find(text, LAYOUTS[flags.layout]) for text in getattr(flags, "stories", [])]
+    except ValueError as error:
+        telling.error(str(error))
+    return flags
 
 
 def play(jobs: Mapping[K, Callable[[World], T]], flags: argparse.Namespace, render: Callable[[dict[K, T]], str]) -> dict[K, T]:
@@ -64,17 +65,18 @@ def play(jobs: Mapping[K, Callable[[World], T]], flags: argparse.Namespace, rend
 
 def handle_compare(flags: argparse.Namespace) -> None:
     keys = [(fault, system, number) for number in range(flags.rounds) for fault in flags.faults for system in flags.systems]
-    play({key: partial(compare.measure, *key[:2], (key[2] + 0.5) / flags.rounds) for key in keys}, flags, compare.render)
+    play({key: partial(compare.measure, *key[:2], (key[2] + 0.5) / flags.rounds, LAYOUTS[flags.layout]) for key in keys}, flags, compare.render)
 
 
 def handle_stories(flags: argparse.Namespace) -> None:
-    chosen = [*flags.stories, *map(story.invent, range(flags.seed, flags.seed + flags.random))]
-    named = {one.name: one for one in chosen} or story.read_table()
+    layout = LAYOUTS[flags.layout]
+    chosen = [*flags.stories, *(story.invent(seed, layout) for seed in range(flags.seed, flags.seed + flags.random))]
+    named = {one.name: one for one in chosen} or story.read_table(layout)
     if flags.list:
         return print(render_table([[name, one.text()] for name, one in named.items()]))
-    jobs = {(name, system): partial(stories.play, one, system, flags.patience) for name, one in named.items() for system in flags.systems}
+    jobs = {(name, system): partial(stories.play, one, system, flags.patience, layout) for name, one in named.items() for system in flags.systems}
     outcomes = play(jobs, flags, stories.render)
-    if wrong := [name for (name, system), one in outcomes.items() if system == "baton" and stories.is_failure(named[name], one)]:
+    if wrong := [name for (name, system), one in outcomes.items() if system in ("baton", "baton-sync") and stories.is_failure(named[name], one, system == "baton-sync")]:
         sys.exit("\n".join(f"FAILED: {name}" for name in wrong))
 
 

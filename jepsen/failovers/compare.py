@@ -5,12 +5,13 @@ import statistics
 import time
 from typing import NamedTuple
 
+from failovers.layout import Layout
 from failovers.pair import SYSTEMS
 from failovers.table import render_table
 from lab.system import holds_within
-from lab.world import REGIONS, World
+from lab.world import World
 
-FAULTS = ["switchover", "database", "region", "cut", "reboot", "quorum"]
+FAULTS = ["switchover", "database", "region", "site", "cut", "reboot", "quorum"]
 RECOVERY_TIMEOUT = 90
 # Longer than the lock of Patroni.
 SECONDS_WITHOUT_QUORUM = 50
@@ -22,38 +23,40 @@ class Result(NamedTuple):
     lost_writes: int
 
 
-def measure(fault: str, system: str, phase: float, world: World) -> Result:
+def measure(fault: str, system: str, phase: float, layout: Layout, world: World) -> Result:
     """`phase`, from 0 to 1, spreads the rounds over the ten seconds of Patroni's loop."""
-    pair = SYSTEMS[system](world)
+    pair, old = SYSTEMS[system](world, layout), layout.sides[0]
     time.sleep(1 + 10 * phase)
     began = time.monotonic()
     match fault:
         case "switchover":
             pair.switch_over()
         case "database":
-            pair.kill("database", "east")
-            data = pair.databases["east"].data
+            pair.kill("database", old)
+            data = pair.databases[old].data
             (data / "pg_wal").rename(data.parent / "lost")
         case "region" | "reboot":
-            world.power_off("east")
+            world.power_off(old)
+        case "site":
+            world.power_off(*layout.sides[:-1])
         case "cut":
-            world.cut("east")
+            world.cut(old)
         case "quorum":
-            for region in REGIONS:
+            for region in layout.coordinators:
                 pair.kill(pair.roles(region)[0], region)
             time.sleep(SECONDS_WITHOUT_QUORUM)
-            for region in REGIONS:
+            for region in layout.coordinators:
                 pair.start(pair.roles(region)[0], region)
-    sides = ["east", "west"] if fault == "quorum" else ["west"]
+    sides = layout.sides if fault == "quorum" else layout.sides[1:]
     if not holds_within(RECOVERY_TIMEOUT, lambda: pair.client.side() in sides):
-        return Result(math.inf, len(pair.late_writes("east", 0)), 0)
+        return Result(math.inf, len(pair.late_writes(old, 0)), 0)
     seconds = max(pair.client.gaps(began))
     if fault == "reboot":
         booted = time.monotonic()
-        pair.boot("east")
+        pair.boot(old)
         seconds = time.monotonic() - booted if holds_within(RECOVERY_TIMEOUT, pair.is_joined) else math.inf
     lost = pair.lost_writes()
-    return Result(seconds, len(pair.late_writes("east", 0)), len(lost))
+    return Result(seconds, len(pair.late_writes(old, 0)), len(lost))
 
 
 def render(by_round: dict[tuple[str, str, int], Result]) -> str:

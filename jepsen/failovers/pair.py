@@ -1,6 +1,7 @@
-"""A primary in east and its standby in west, under Baton or under Patroni. East also leads the coordinators."""
+"""A primary and its standbys, under Baton or under Patroni."""
 
 import json
+import math
 import re
 import signal
 from abc import ABC, abstractmethod
@@ -8,12 +9,13 @@ from collections.abc import Callable
 from enum import Enum, auto
 from functools import partial
 
+from failovers.layout import PAIR, Layout
 from lab.client import TABLE, Client, Write, any_of, find_late, find_lost
 from lab.cluster import ENDED, Cluster
 from lab.postgres import Postgres, kit_values, managed_spec
 from lab.servers import request, start_etcd, start_patroni
 from lab.system import attempt, holds_within, send, wait_for
-from lab.world import REGIONS, ROOT, World, inside, mount_disk
+from lab.world import ROOT, World, inside, mount_disk
 
 OTHER = {"east": "west", "west": "east"}
 DISK_SIZE = "2g"
@@ -34,20 +36,25 @@ class Pair(ABC):
     # The log and the pattern that show each moment.
     signs: dict[Moment, list[tuple[str, str]]]
 
-    def __init__(self, world: World) -> None:
-        self.world = world
-        self.databases = {side: Postgres(side, folder=mount_disk(ROOT / f"disk-{side}", DISK_SIZE)) for side in OTHER}
+    def __init__(self, world: World, layout: Layout) -> None:
+        self.world, self.layout = world, layout
+        world.add(*layout.regions())
+        self.databases = {side: Postgres(side, folder=mount_disk(ROOT / f"disk-{side}", DISK_SIZE)) for side in layout.sides}
         self.marks: dict[str, int] = {}
 
     @abstractmethod
     def roles(self, region: str) -> list[str]:
-        """What a host starts when it boots, in that order. The coordinator is first, and the last one runs the database."""
+        """What a host starts when it boots, in that order. A coordinator is first, and the last one runs the database."""
 
     @abstractmethod
     def switch_over(self) -> None: ...
 
     def has_paged(self) -> bool:
         return False
+
+    def announced_loss(self, runs: set[str] | None = None) -> float:
+        """The largest loss in seconds that these runs have announced, or any run."""
+        return math.inf
 
     def is_busy(self) -> bool:
         """Whether a repair is known to be under way."""
@@ -78,13 +85,15 @@ class Pair(ABC):
         self.world.power_off(region)
 
     def start_clients(self) -> None:
-        self.databases["east"].sql(TABLE)
+        self.databases[self.layout.sides[0]].sql(TABLE)
         self.client = Client(self.world, any_of(*self.databases.values()))
         self.witnesses = {side: Client(self.world, any_of(server), side) for side, server in self.databases.items()}
 
     def has_standby(self, primary: str) -> bool:
+        """Whether all other servers stream from it, unless their hosts are off."""
+        count = max(1, len(self.databases.keys() - self.world.off) - 1)
         sql = "SELECT sync_state FROM pg_stat_replication WHERE state = 'streaming' AND reply_time > now() - interval '11s'"
-        return holds_within(0, lambda: ("sync" if self.is_synchronous else "async") in self.databases[primary].sql(sql).split())
+        return holds_within(0, lambda: sum((state != "async") == self.is_synchronous for state in self.databases[primary].sql(sql).split()) >= count)
 
     def is_joined(self) -> bool:
         side = self.client.side()
@@ -117,27 +126,29 @@ class Baton(Pair):
         Moment.REBUILDING: [("agent-east", "starts.*shop-follow")],
     }
 
-    def __init__(self, world: World, is_synchronous: bool = False) -> None:
-        super().__init__(world)
+    def __init__(self, world: World, layout: Layout = PAIR, is_synchronous: bool = False) -> None:
+        super().__init__(world, layout)
         self.is_synchronous = is_synchronous
-        east, west = self.databases.values()
+        primary, *standbys = self.databases.values()
         settings = SETTINGS | {"unix_socket_directories": "@postgres", "synchronous_standby_names": "*" if is_synchronous else ""}
-        east.create("".join(f"{key} = '{value}'\n" for key, value in settings.items()), "--data-checksums")
-        west.copy(east.login())
-        self.cluster = Cluster(world, "regional")
-        for side in OTHER:
+        primary.create("".join(f"{key} = '{value}'\n" for key, value in settings.items()), "--data-checksums")
+        for standby in standbys:
+            standby.copy(primary.login())
+        self.cluster = Cluster(world, "regional", places=layout.coordinators, regions=layout.agents)
+        for side in layout.sides:
             self.cluster.start_keeper(side, "--protect shop=5432")
         self.start_clients()
         self.register()
         self.cluster.apply("Notification", "oncall", on=["needs_person"], command=f'echo "$BATON_PARAM_REASON" >> {ROOT}/pages.log')
-        self.cluster.lead_from("east")
-        wait_for("a pair that is ready", self.is_ready)
+        self.cluster.lead_from(layout.coordinators[0])
+        wait_for("a service that is ready", self.is_ready)
 
     def register(self) -> None:
         self.cluster.apply("Service", "shop", **managed_spec(*self.databases.values(), synchronous=self.is_synchronous))
 
     def roles(self, region: str) -> list[str]:
-        return ["coordinator", "keeper", "agent", "database"] if region in OTHER else ["coordinator", "agent"]
+        places = {"coordinator": self.layout.coordinators, "keeper": self.layout.sides, "agent": self.layout.agents, "database": self.layout.sides}
+        return [role for role, regions in places.items() if region in regions]
 
     def start(self, role: str, region: str) -> None:
         if role != "database":
@@ -157,6 +168,7 @@ class Baton(Pair):
             and self.cluster.is_complete()
             and set(self.cluster.runs().values()) <= ENDED
             and bool(self.cluster.baton("ready", "--strict", "shop-move"))
+            and (self.layout == PAIR or self.cluster.json("service", "show", "shop")["health"] == "serving")
         )
 
     def is_busy(self) -> bool:
@@ -166,12 +178,13 @@ class Baton(Pair):
     def has_paged(self) -> bool:
         return (ROOT / "pages.log").exists()
 
-    def announced_loss(self, runs: set[str]) -> float:
-        promotions = [one for run in runs for one in self.cluster.show(run).get("promotions", [])]
+    def announced_loss(self, runs: set[str] | None = None) -> float:
+        moves = self.cluster.baton("run", "list", "--plan", "shop-move", "-o", "name").split() if runs is None else runs
+        promotions = [one for run in moves for one in self.cluster.show(run).get("promotions", [])]
         return max((one.get(key) or 0 for one in promotions for key in ("loss_ms", "loss_if_writing_ms")), default=0) / 1000
 
     def switch_over(self) -> None:
-        self.cluster.baton("service", "move", "shop", "--to", "west")
+        self.cluster.baton("service", "move", "shop", "--to", self.layout.sides[1])
 
 
 class Kit(Baton):
@@ -199,24 +212,25 @@ class Patroni(Pair):
         Moment.REBUILDING: [("patroni-east", "crash recovery|pg_rewind|starting as a secondary")],
     }
 
-    def __init__(self, world: World, **timing: int) -> None:
-        super().__init__(world)
-        for region in REGIONS:
-            start_etcd(world, region, REGIONS)
-        east, west = self.databases.values()
+    def __init__(self, world: World, layout: Layout, **timing: int) -> None:
+        super().__init__(world, layout)
+        for region in layout.coordinators:
+            start_etcd(world, region, layout.coordinators)
+        primary, *standbys = self.databases.values()
         configs = (timing | {"postgresql": {"use_pg_rewind": True}}, {"parameters": SETTINGS | {"unix_socket_directories": ""}})
-        start_patroni(world, east, REGIONS, *configs)
-        wait_for("the primary", lambda: east.sql("SELECT 1"))
-        start_patroni(world, west, REGIONS, *configs)
-        wait_for("the standby", lambda: self.has_standby("east") and '"lag": 0' in request("east", 8008, "cluster"))
-        members = {region: json.loads(request(region, 2379, "v3/maintenance/status", {})) for region in REGIONS}
+        start_patroni(world, primary, layout.coordinators, *configs)
+        wait_for("the primary", lambda: primary.sql("SELECT 1"))
+        for standby in standbys:
+            start_patroni(world, standby, layout.coordinators, *configs)
+        wait_for("the standbys", lambda: self.has_standby(primary.region) and request(primary.region, 8008, "cluster").count('"lag": 0') == len(standbys))
+        members = {region: json.loads(request(region, 2379, "v3/maintenance/status", {})) for region in layout.coordinators}
         leader = next(region for region, one in members.items() if one["leader"] == one["header"]["member_id"])
-        request(leader, 2379, "v3/maintenance/transfer-leadership", {"targetID": members["east"]["header"]["member_id"]})
+        request(leader, 2379, "v3/maintenance/transfer-leadership", {"targetID": members[layout.coordinators[0]]["header"]["member_id"]})
         self.start_clients()
         wait_for("the clients", self.is_joined)
 
     def roles(self, region: str) -> list[str]:
-        return ["etcd", "patroni"] if region in OTHER else ["etcd"]
+        return ["etcd"] * (region in self.layout.coordinators) + ["patroni"] * (region in self.layout.sides)
 
     def start(self, role: str, region: str) -> None:
         # Only Patroni starts its database.
@@ -224,11 +238,13 @@ class Patroni(Pair):
             super().start(role, region)
 
     def switch_over(self) -> None:
-        request("east", 8008, "switchover", {"leader": "pg-east", "candidate": "pg-west"})
+        old, new = self.layout.sides[:2]
+        request(old, 8008, "switchover", {"leader": f"pg-{old}", "candidate": f"pg-{new}"})
 
 
-SYSTEMS: dict[str, Callable[[World], Pair]] = {
+SYSTEMS: dict[str, Callable[[World, Layout], Pair]] = {
     "baton": Baton,
+    "baton-sync": partial(Baton, is_synchronous=True),
     "baton-kit": Kit,
     "patroni": Patroni,
     "patroni-fast": partial(Patroni, ttl=20, loop_wait=1, retry_timeout=3),

@@ -62,7 +62,7 @@ def require_one_writer(pair: Baton, old: str, since: float) -> None:
 
 
 def check_faults(seeds: range, faults: list[str], targets: list[str], is_synchronous: bool, world: World) -> str:
-    pair, moves, known_losses = Baton(world, is_synchronous), 0, set[str]()
+    pair, moves, known_losses = Baton(world, is_synchronous=is_synchronous), 0, set[str]()
     for seed in seeds:
         print(f"seed {seed}")
         chance, since, runs = random.Random(seed), time.monotonic(), pair.cluster.runs()
@@ -89,7 +89,7 @@ def check_faults(seeds: range, faults: list[str], targets: list[str], is_synchro
 
 
 def check_harmless(seed: int, minutes: float, is_synchronous: bool, world: World) -> str:
-    pair = Baton(world, is_synchronous)
+    pair = Baton(world, is_synchronous=is_synchronous)
     chance, began, count = random.Random(seed), time.monotonic(), 0
     world.spawn("load", "north", "sh", "-c", "while :; do :; done")
     processes = [(role, region) for region in REGIONS for role in pair.roles(region) if role != "database"]

@@ -6,16 +6,16 @@ import threading
 import time
 from collections.abc import Callable
 
-from failovers.pair import DISK_SIZE, OTHER, Moment, Pair
+from failovers.pair import DISK_SIZE, Moment, Pair
 from lab.system import attempt, holds_within, send
 from lab.world import ADDRESS, mount_disk
 
 
 class Stage:
-    """Each verb of `story.GRAMMAR` is a method."""
+    """Each verb of `story.grammar` is a method."""
 
     def __init__(self, pair: Pair) -> None:
-        self.pair, self.world = pair, pair.world
+        self.pair, self.world, self.home = pair, pair.world, pair.layout.sides[0]
         # Conditions that have not come, so that the story was not played as written.
         self.missed: list[str] = []
         self.idle_since: float | None = None
@@ -25,22 +25,22 @@ class Stage:
         return [side for side, witness in self.pair.witnesses.items() if witness.side(within_s=2)]
 
     def has_standby(self) -> bool:
-        """There is one primary, and the other server streams from it."""
+        """There is one primary, and the other servers stream from it."""
         writers = self.writers()
         return len(writers) == 1 and self.pair.has_standby(writers[0])
 
     def is_redundant(self) -> bool:
-        """The client writes to the only primary, and the other server streams unless its host is off."""
+        """The client writes to the only primary, and the other servers stream unless their hosts are off."""
         side = self.pair.client.side(within_s=2)
-        return side is not None and self.writers() == [side] and (OTHER[side] in self.world.off or self.has_standby())
+        return side is not None and self.writers() == [side] and (self.pair.databases.keys() - self.world.off == {side} or self.has_standby())
 
     def wait(self, seconds: str) -> None:
         time.sleep(float(seconds))
 
     def until(self, what: str, seconds: str = "150") -> None:
         seen_by_clients: dict[str, Callable[[], bool]] = {
-            "stopped": lambda: self.pair.witnesses["east"].is_refused,
-            "moved": lambda: self.writers() == ["west"] and self.pair.client.side() == "west",
+            "stopped": lambda: self.pair.witnesses[self.home].is_refused,
+            "moved": lambda: self.writers() == [self.pair.client.side()] != [self.home],
             "redundant": self.is_redundant,
         }
         condition = seen_by_clients.get(what) or (lambda: self.pair.has_reached(Moment[what.upper()]))
@@ -49,6 +49,9 @@ class Stage:
 
     def off(self, *regions: str) -> None:
         self.world.power_off(*regions)
+
+    def lose_primary(self) -> None:
+        self.off(self.pair.client.writes[-1].side)
 
     def on(self, *regions: str) -> None:
         for region in regions:
@@ -68,7 +71,7 @@ class Stage:
 
     def fail_over(self, side: str) -> None:
         self.off(side)
-        if not holds_within(60, lambda: self.pair.client.side() == OTHER[side]):
+        if not holds_within(60, lambda: self.pair.client.side() not in (None, side)):
             self.missed.append("failover")
         self.on(side)
 

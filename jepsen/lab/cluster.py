@@ -16,12 +16,20 @@ def find_processes(subcommand: str) -> list[int]:
 
 
 class Cluster:
-    """A coordinator in each of `places`, and the agent `REGION-1` in each region."""
+    """A coordinator in each of `places`, and the agent `REGION-1` in each of `regions`."""
 
     def __init__(
-        self, world: World, distance: str = "wan", config: str = "", places: Sequence[str] = REGIONS, agent_flags: dict[str, str] | None = None, is_secured: bool = False
+        self,
+        world: World,
+        distance: str = "wan",
+        config: str = "",
+        places: Sequence[str] = REGIONS,
+        agent_flags: dict[str, str] | None = None,
+        is_secured: bool = False,
+        regions: Sequence[str] = REGIONS,
     ) -> None:
-        self.world, self.is_secured = world, is_secured
+        self.world, self.is_secured, self.regions = world, is_secured, regions
+        world.add(*places, *regions)
         # By id: the role and the region. A further coordinator in a region has the next port.
         self.members: dict[int, tuple[str, str]] = {}
         addresses = {}
@@ -39,7 +47,7 @@ class Cluster:
             world.spawn(role, region, "baton", "server", *flags.split(), *["--certs", f"certs/{number}"] * is_secured, "--data-dir", f"{role}-{region}")
         world.explanations.append(self.explain)
         self.leader()
-        for region in REGIONS:
+        for region in regions:
             self.join("agent", region, f"{region}-1", (agent_flags or {}).get(region, ""))
         wait_for("the coordinators and agents", self.is_complete)
 
@@ -88,7 +96,7 @@ class Cluster:
         status = self.json("cluster", "status")
         members = [one for one in status["members"] if one["reachable"]]
         agents = [one for one in status["agents"] if one["status"] == "live"]
-        return bool(status["leader"]) and len(members) == len(self.members) and len(agents) == len(REGIONS)
+        return bool(status["leader"]) and len(members) == len(self.members) and len(agents) == len(self.regions)
 
     def leader(self) -> int:
         def find() -> int | None:
@@ -98,7 +106,7 @@ class Cluster:
         return wait_for("a leader", find)
 
     def lead_from(self, region: str) -> None:
-        number = REGIONS.index(region) + 1
+        number = next(number for number, (_, place) in self.members.items() if place == region)
         wait_for(f"a leader in {region}", lambda: self.leader() == number or not self.baton("cluster", "transfer-leader", "--to", number))
 
     def replace_leader(self) -> None:

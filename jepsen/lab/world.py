@@ -14,6 +14,9 @@ from lab.system import Failure, run, send
 REGIONS = ["east", "west", "north"]
 # Clients that no fault shall strike are outside.
 ADDRESS = {"east": "10.0.1.5", "west": "10.0.2.5", "north": "10.0.3.5", "outside": "10.0.4.5"}
+CONNECTED = list(ADDRESS)
+# A world has these only after `World.add`.
+ADDRESS |= {"east-a": "10.0.5.5", "east-b": "10.0.6.5", "south": "10.0.7.5", "central": "10.0.8.5"}
 ROOT = Path("/run/world")
 # First on the path of all processes.
 PROGRAMS = ROOT / "bin"
@@ -84,8 +87,12 @@ class World:
         Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
         run("ip", "link", "set", "lo", "up")
         run("nft", "add table ip router; add chain ip router cuts { type filter hook forward priority 0; }")
-        for region in ADDRESS:
-            self.connect(region)
+        self.add(*CONNECTED)
+
+    def add(self, *regions: str) -> None:
+        for region in dict.fromkeys(regions):
+            if not Path(f"/run/netns/{region}").exists():
+                self.connect(region)
 
     def connect(self, region: str) -> None:
         router = router_of(region)

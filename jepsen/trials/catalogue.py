@@ -1,10 +1,10 @@
 """All trials, by name."""
 
 from lab.world import World
-from trials import clients, copies, drills, failover, faults, haproxy_kit, hosts, keepers, losses, managed, mysql, own_failover, patroni, postgres_kit, predictions, readiness
+from trials import clients, copies, drills, failover, faults, haproxy_kit, hosts, keepers, losses, managed, mysql, own_failover, patroni, postgres_kit, predictions, readiness, sides
 from trials.trial import Trial
 
-MODULES = [managed, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, keepers, mysql, patroni, copies, losses, readiness, faults, predictions]
+MODULES = [managed, sides, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, keepers, mysql, patroni, copies, losses, readiness, faults, predictions]
 TRIALS: dict[str, Trial] = {name: trial for module in MODULES for name, trial in module.group.trials.items()}
 
 

@@ -163,12 +163,9 @@ def mistyped(shop: Shop) -> None:
 def replaced_and_pruned(shop: Shop) -> None:
     """North replaces the copy, and takes over. At last the service leaves its set, and the keepers open their ports."""
     shop.manage()
-    shop.cluster.baton("service", "pause", "shop")
-    shop.west.control("stop")
     shop.west = shop.standby = Postgres("north")
     shop.cluster.start_keeper("north", "--protect shop=5432")
     shop.cluster.apply("Service", "shop", **managed_spec(shop.east, shop.west))
-    shop.cluster.baton("service", "resume", "shop")
     shop.client = Client(shop.world, any_of(shop.east, shop.west))
     shop.await_whole()
     shop.move()
@@ -271,8 +268,10 @@ def own_service(world: World) -> None:
     assert len(blocks[1].split("END")[1].strip("'\n").splitlines()) <= 15
     environment = os.environ | {"HOME": str(ROOT), "XDG_CONFIG_HOME": str(ROOT / "config")}
     with open(ROOT / "terminal.log", "w") as terminal:
-        subprocess.run([*inside("east"), "bash", "-exc", script], cwd=PROJECT, env=environment, stdout=terminal, stderr=terminal, timeout=300, check=True)
+        command = [*inside("east"), "timeout", "--foreground", "300", "bash", "-exc", script]
+        done = subprocess.run(command, cwd=PROJECT, env=environment, stdout=terminal, stderr=terminal, start_new_session=True)
     printed = (ROOT / "terminal.log").read_text()
+    assert done.returncode == 0, printed[-3000:]
     assert all(text in printed for text in ("notes-start-1", "\neast is closed\n", "\nfirst\nsecond\nthird\n")), printed
     assert "baton-lease" not in run(*inside("east"), "nft", "list", "tables")
     assert not find_processes("keeper")

@@ -159,7 +159,7 @@ pub fn remove_rules(service: &str, region: &str) -> std::io::Result<()> {
     Ok(table::Table::open(service, region, Vec::new())?.remove()?)
 }
 
-/// A host that shuts down stops its server first. The keeper then stays for a moment, because the other side can take over
+/// A host that shuts down stops its server first. The keeper then stays for a moment, because another side can take over
 /// at once if it confirms the end of its permit.
 async fn hand_over(shared: &Shared) {
     let protected = BTreeSet::from_iter(shared.sides().values().flat_map(Side::protected).copied());
@@ -190,11 +190,9 @@ async fn renew(shared: &Arc<Shared>, config: &Config) {
             log_failure(service, side.update_journal(&unserved));
             log_failure(service, side.follow_request());
             let timer = log_failure(service, side.start_timer());
-            let (report, peer) = (side.report(&unserved), side.keeper.peer().cloned());
-            renewals.insert(
-                service.clone(),
-                Renewal { report, timer, peer, misses_leader: side.misses_leader() },
-            );
+            let (report, peers) = (side.report(&unserved), side.keeper.peers().cloned().collect());
+            let (misses_leader, answers) = (side.misses_leader(), Arc::default());
+            renewals.insert(service.clone(), Renewal { report, timer, peers, answers, misses_leader });
         }
         sources.ask(&renewals);
         sleep(MIN_RENEW_INTERVAL).await;

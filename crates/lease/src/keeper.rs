@@ -2,6 +2,7 @@
 
 use crate::permit::{Grant, KeeperId, Permit};
 use crate::report::{Report, Status};
+use crate::sides::Sides;
 
 /// What the kernel does with the protected ports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -16,6 +17,10 @@ pub enum Gate {
     /// Their connections are reset.
     Closed,
 }
+
+/// The answers of other keepers to one request, each with its region.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
+pub struct Answers(Vec<(String, Permit)>);
 
 /// A keeper's memory of one service. Times are milliseconds of its own monotonic clock.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -47,10 +52,12 @@ impl Keeper {
         }
     }
 
-    /// The keeper of the other side.
-    pub fn peer(&self) -> Option<&KeeperId> {
-        let permit = self.permit.as_ref().filter(|permit| permit.grant != Grant::Released)?;
-        Some(&permit.keepers[1 - permit.side_of(&self.id)?])
+    /// The keepers of the other sides.
+    pub fn peers(&self) -> impl Iterator<Item = &KeeperId> {
+        let permit = self.permit.as_ref().filter(|permit| permit.grant != Grant::Released);
+        let keepers =
+            permit.filter(|permit| permit.side_of(&self.id).is_some()).map(|permit| &*permit.keepers);
+        keepers.into_iter().flatten().filter(|keeper| keeper.region != self.id.region && !keeper.is_vacant())
     }
 
     /// The length of the timer to start before the next request.
@@ -61,20 +68,48 @@ impl Keeper {
     /// The next request, with these facts about the host.
     pub fn report(&self, host: Status, now_ms: u64) -> Report {
         Report {
-            status: Status { keeper: self.id.clone(), permit: self.permit.clone(), ..host },
+            status: Status {
+                keeper: self.id.clone(),
+                permit: self.permit.clone(),
+                supports_more_sides: true,
+                ..host
+            },
             quiet_ms: now_ms.saturating_sub(self.promised_ms),
             holder_answers: self.holder_answers,
+            addressee: None,
         }
     }
 
-    /// Answers the other keeper.
-    pub fn answer(&mut self, asking: &Status, now_ms: u64) -> Option<Permit> {
-        self.peer().filter(|peer| peer.is_continued_by(&asking.keeper))?;
-        let permit = self.permit.clone()?;
+    /// Answers another keeper.
+    pub fn answer(
+        &mut self,
+        Report { status: asking, addressee, .. }: &Report,
+        now_ms: u64,
+    ) -> Option<Permit> {
+        let is_meant = addressee.as_ref().is_none_or(|region| *region == self.id.region);
+        self.peers().find(|peer| is_meant && peer.is_continued_by(&asking.keeper))?;
+        let permit = self.permit.clone().filter(|permit| permit.suits(asking))?;
         if permit.renews(&asking.keeper) {
             (self.promised_ms, self.holder_answers) = (now_ms, Some(asking.answers_clients()));
         }
         Some(permit)
+    }
+
+    /// Adds the answer of the keeper in `region` to those for the same request. True if the permit counts like an answer of the leader.
+    ///
+    /// A permit for this side needs all of its candidates. A closed side may have lost its permit while it was off, so it needs all keepers.
+    pub fn count(&self, answers: &mut Answers, region: &str, permit: &Permit, present: Gate) -> bool {
+        answers.0.push((region.to_owned(), permit.clone()));
+        let needed = match present {
+            _ if !permit.renews(&self.id) => Sides::NONE,
+            Gate::Closed => permit.others(),
+            _ => permit.candidates,
+        };
+        let has_answered = |keeper: &KeeperId| {
+            keeper.is_vacant()
+                || answers.0.iter().any(|(region, own)| *region == keeper.region && own == permit)
+        };
+        needed.iter().all(|side| permit.keepers.get(side).is_some_and(has_answered))
     }
 
     /// The gate that an answer calls for, unless the answer is ignored. `timer_ms` is the length of the request's timer.

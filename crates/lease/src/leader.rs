@@ -1,13 +1,17 @@
 //! The leader's memory of one lease. Renewals stay here, and only changes go into the log.
 
+use std::collections::BTreeMap;
+
+use baton_plan::stored::since_6;
 use serde::{Deserialize, Serialize};
 
 use crate::lease::Lease;
-use crate::permit::{Grant, Permit, Side};
+use crate::permit::{Grant, Permit};
 use crate::report::{Fault, Report, Status};
+use crate::sides::{PerSide, Side, Sides};
 use crate::{CONFIRM_TIMEOUT_MS, HEARD_TIMEOUT_MS, MARGIN_MS, RENEW_INTERVAL_MS};
 
-/// The state of the last promises of both sources.
+/// The state of the last promises of the leader and the candidates.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Promises {
@@ -16,7 +20,7 @@ pub enum Promises {
     Running,
     /// The timer has run out, unless its clock is slow.
     RunOut,
-    /// The margin has passed too, and neither source will promise again.
+    /// The margin has passed too, and nobody will renew the permit again.
     Over,
 }
 
@@ -27,13 +31,16 @@ pub struct Observation {
     /// The number of the permit at that time.
     pub number: u64,
     /// The keeper of each side that is heard. It may not be the one that is bound.
-    pub keepers: [Option<Status>; 2],
-    /// Whether the holder answers clients, if either source hears it.
+    pub keepers: PerSide<Option<Status>>,
+    /// Whether the holder answers clients, if the leader or a keeper hears it.
     pub holder_answers: Option<bool>,
     /// The state of the promises.
     pub promises: Promises,
-    /// The other side could take over when the holder was last heard.
+    /// Another side could take over when the holder was last heard.
     pub has_successor: bool,
+    /// The sides that could not, although another could.
+    #[serde(with = "since_6")]
+    pub unfit: Sides,
 }
 
 /// The leader's memory during one term. Times are milliseconds of its monotonic clock.
@@ -43,10 +50,10 @@ pub struct Leader {
     promised_ms: u64,
     /// When the holder's timer had run out by the log, unless this leader has promised since.
     run_out_ms: Option<u64>,
-    /// The last report from each side, and when it came.
-    reports: [Option<(u64, Report)>; 2],
-    /// The oldest permit that each side has been sent and has not confirmed: its number, and when it was sent.
-    unconfirmed: [Option<(u64, u64)>; 2],
+    /// The last report from each region, and when it came.
+    reports: BTreeMap<String, (u64, Report)>,
+    /// The oldest permit that each region has been sent and has not confirmed: its number, and when it was sent.
+    unconfirmed: BTreeMap<String, Option<(u64, u64)>>,
 }
 
 impl Leader {
@@ -56,8 +63,8 @@ impl Leader {
             began_ms: now_ms,
             promised_ms: now_ms,
             run_out_ms: None,
-            reports: [None, None],
-            unconfirmed: [None, None],
+            reports: BTreeMap::new(),
+            unconfirmed: BTreeMap::new(),
         }
     }
 
@@ -71,38 +78,41 @@ impl Leader {
 
     /// Answers a keeper. A quorum must have confirmed the leader and the lease since the request came.
     pub fn answer(&mut self, lease: &Lease, mut report: Report, now_ms: u64) -> Option<Permit> {
-        let side = lease.side_in(&report.status.keeper.region)?;
-        let permit = lease.permit().cloned();
+        let region = &lease.regions()[lease.side_in(&report.status.keeper.region)?];
+        self.reports.retain(|_, (at_ms, _)| now_ms < *at_ms + HEARD_TIMEOUT_MS);
+        self.unconfirmed.retain(|region, _| self.reports.contains_key(region));
+        let permit = lease.permit().filter(|permit| permit.suits(&report.status)).cloned();
         if permit.as_ref().is_some_and(|permit| permit.renews(&report.status.keeper)) {
             (self.promised_ms, self.run_out_ms) = (now_ms, None);
         }
         let bound =
-            self.heard(side, now_ms).map(|(_, known)| &known.status).filter(|known| lease.is_bound(known));
+            self.heard(region, now_ms).map(|(_, known)| &known.status).filter(|known| lease.is_bound(known));
         // Another keeper, even one with a copy of the journal, is heard only when the first has become silent.
         if bound.is_none_or(|known| {
             lease.is_bound(&report.status) && known.keeper.address == report.status.keeper.address
         }) {
-            if self.is_overdue(lease, side, &report.status, now_ms) {
+            if self.is_overdue(lease, &report.status, now_ms) {
                 report.status.fault.get_or_insert(Fault::Unconfirmed);
             }
-            self.reports[side] = Some((now_ms, report));
+            self.reports.insert(region.clone(), (now_ms, report));
         }
         permit
     }
 
     /// Notes what a keeper has confirmed. True if it keeps asking, and does not follow the answers.
-    fn is_overdue(&mut self, lease: &Lease, side: Side, status: &Status, now_ms: u64) -> bool {
-        let confirmed = status.permit.as_ref().map_or(0, |permit| permit.number);
-        let earlier = self.unconfirmed[side]
-            .filter(|(number, _)| *number > confirmed && self.heard(side, now_ms).is_some());
+    fn is_overdue(&mut self, lease: &Lease, status: &Status, now_ms: u64) -> bool {
+        let (region, confirmed) =
+            (&status.keeper.region, status.permit.as_ref().map_or(0, |permit| permit.number));
+        let unconfirmed = self.unconfirmed.entry(region.clone()).or_default();
+        let earlier = unconfirmed.filter(|(number, _)| *number > confirmed);
         let sent = lease.permit().filter(|permit| permit.number > confirmed && lease.is_bound(status));
-        self.unconfirmed[side] = sent.map(|permit| earlier.unwrap_or((permit.number, now_ms)));
-        self.unconfirmed[side].is_some_and(|(_, sent_ms)| now_ms >= sent_ms + CONFIRM_TIMEOUT_MS)
+        *unconfirmed = sent.map(|permit| earlier.unwrap_or((permit.number, now_ms)));
+        unconfirmed.is_some_and(|(_, sent_ms)| now_ms >= sent_ms + CONFIRM_TIMEOUT_MS)
     }
 
-    /// The last report of a side that is heard, with its age.
-    fn heard(&self, side: Side, now_ms: u64) -> Option<(u64, &Report)> {
-        let (at_ms, report) = self.reports[side].as_ref()?;
+    /// The last report from a region that is heard, with its age.
+    fn heard(&self, region: &str, now_ms: u64) -> Option<(u64, &Report)> {
+        let (at_ms, report) = self.reports.get(region)?;
         Some((now_ms.saturating_sub(*at_ms), report)).filter(|(age_ms, _)| *age_ms < HEARD_TIMEOUT_MS)
     }
 
@@ -116,44 +126,55 @@ impl Leader {
         let known = lease.seen();
         // Keepers need a moment to find a new leader.
         let is_new = now_ms < self.began_ms + HEARD_TIMEOUT_MS;
-        let keepers = [0, 1].map(|side| {
-            // The sides of a managed service can change during a term.
-            let status = self
-                .heard(side, now_ms)
-                .map(|(_, report)| &report.status)
-                .filter(|status| status.keeper.region == lease.regions()[side]);
+        let heard = |side: Side| self.heard(&lease.regions()[side], now_ms);
+        let keepers = lease.sides().iter().map(|side| {
             let inherited = if is_new { known.keepers[side].as_ref() } else { None };
-            status.or(inherited).cloned()
+            heard(side).map(|(_, report)| &report.status).or(inherited).cloned()
         });
-        let mut seen = Observation { number: lease.number(), keepers, ..Observation::default() };
+        let mut seen =
+            Observation { number: lease.number(), keepers: keepers.collect(), ..Observation::default() };
         let Some(permit) = lease.permit() else { return (seen, 0) };
-        let (holder, other) = (permit.holder, 1 - permit.holder);
-        let bound =
-            |side: Side| self.heard(side, now_ms).filter(|(_, report)| lease.is_bound(&report.status));
+        let bound = |side: Side| heard(side).filter(|(_, report)| lease.is_bound(&report.status));
 
-        let direct = self.heard(holder, now_ms).map(|(_, report)| report.status.answers_clients());
-        let relayed = bound(other)
-            .filter(|(age_ms, report)| report.quiet_ms.saturating_add(*age_ms) < HEARD_TIMEOUT_MS);
-        seen.holder_answers = direct
-            .or(relayed.and_then(|(_, report)| report.holder_answers))
-            .or(if is_new { known.holder_answers } else { None });
+        let direct = heard(permit.holder).map(|(_, report)| report.status.answers_clients());
+        let relayed = permit.others().iter().filter_map(bound).filter_map(|(age_ms, report)| {
+            Some((report.quiet_ms.saturating_add(age_ms), report.holder_answers?))
+        });
+        let relayed = relayed.filter(|(quiet_ms, _)| *quiet_ms < HEARD_TIMEOUT_MS).min();
+        seen.holder_answers = direct.or(relayed.map(|(_, answers)| answers)).or(if is_new {
+            known.holder_answers
+        } else {
+            None
+        });
 
         // A holder that has just died must keep its timer.
-        seen.has_successor = if bound(holder).is_some_and(|(age_ms, _)| age_ms <= RENEW_INTERVAL_MS) {
-            let is_fit = |status: &Status| {
-                lease.is_bound(status) && status.answers_clients() && status.fault.is_none()
+        (seen.has_successor, seen.unfit) =
+            if bound(permit.holder).is_some_and(|(age_ms, _)| age_ms <= RENEW_INTERVAL_MS) {
+                let is_fit = |status: &Status| {
+                    lease.is_bound(status) && status.answers_clients() && status.fault.is_none()
+                };
+                let fit = permit
+                    .followers
+                    .filter(|side| seen.keepers[side].as_ref().is_some_and(is_fit) && can_take_over(side));
+                // A further candidate that the holder cannot reach would make it depend on the leader.
+                let missed = bound(permit.holder).map_or(&[][..], |(_, report)| &report.status.missed);
+                let is_reached =
+                    |side: Side| lease.regions().len() == 2 || !missed.contains(&lease.regions()[side]);
+                let fit = fit.filter(|side| permit.candidates.contains(side) || is_reached(side));
+                if fit.is_empty() { (false, Sides::NONE) } else { (true, permit.others() - fit) }
+            } else {
+                (known.has_successor, known.unfit)
             };
-            permit.is_followed && seen.keepers[other].as_ref().is_some_and(is_fit) && can_take_over(other)
-        } else {
-            known.has_successor
-        };
 
-        let quiet_ms = bound(other).and_then(|(age_ms, report)| match permit.grant {
-            // A keeper that has journaled the revocation promises no more.
-            Grant::Revoked => (report.status.permit.as_ref() == Some(permit))
-                .then_some(report.quiet_ms.saturating_add(age_ms)),
-            _ => Some(report.quiet_ms),
-        });
+        // Each renewal by the keepers has needed every witness, so the quietest one counts.
+        let quiet_ms =
+            lease.witnesses().iter().filter_map(bound).filter_map(|(age_ms, report)| match permit.grant {
+                // A keeper that has journaled the revocation promises no more.
+                Grant::Revoked => (report.status.permit.as_ref() == Some(permit))
+                    .then_some(report.quiet_ms.saturating_add(age_ms)),
+                _ => Some(report.quiet_ms),
+            });
+        let quiet_ms = quiet_ms.max();
         let closed_after = |promised_ms: u64| {
             quiet_ms?.min(now_ms.saturating_sub(promised_ms)).checked_sub(lease.timer_ms()?)
         };

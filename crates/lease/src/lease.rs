@@ -4,13 +4,14 @@ use baton_plan::stored::since_6;
 use serde::{Deserialize, Serialize};
 
 use crate::leader::{Observation, Promises};
-use crate::permit::{Grant, Permit, Side};
+use crate::permit::{Grant, KeeperId, Permit};
 use crate::report::{Coverage, Status};
+use crate::sides::{PerSide, Side, Sides};
 
 /// The lease of a service. Times are cluster times.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Lease {
-    regions: [String; 2],
+    regions: PerSide<String>,
     /// The value in the service's file; `None` once the lease is being removed.
     lasts_ms: Option<u64>,
     /// No permit has had a higher number.
@@ -21,11 +22,14 @@ pub struct Lease {
     wish: Wish,
     /// The length of the timer that the holder has confirmed.
     timer_ms: Option<u64>,
-    sides: [SideState; 2],
+    sides: PerSide<SideState>,
     seen: Observation,
     /// What each keeper said when it last saw its server. A dead server may start again as it was.
     #[serde(with = "since_6")]
-    coverage: [Coverage; 2],
+    coverage: PerSide<Coverage>,
+    /// The other sides that are no witnesses, while there is a timer.
+    #[serde(with = "since_6")]
+    bystanders: Sides,
 }
 
 /// Who should have the permit.
@@ -86,14 +90,35 @@ pub enum Health {
 
 impl Lease {
     /// A lease without a permit. Its numbers will be higher than `number`.
-    pub fn new(mut regions: [String; 2], lasts_ms: u64, number: u64) -> Lease {
+    pub fn new(regions: &[String], lasts_ms: u64, number: u64) -> Lease {
+        Lease { lasts_ms: Some(lasts_ms), number, ..Lease::of(regions) }
+    }
+
+    /// A lease that knows nothing about these sides.
+    fn of(regions: &[String]) -> Lease {
+        fn defaults<T: Default>(regions: &[String]) -> PerSide<T> {
+            regions.iter().map(|_| T::default()).collect()
+        }
+        let (sides, keepers, coverage) = (defaults(regions), defaults(regions), defaults(regions));
+        let mut regions = PerSide::from_iter(regions.iter().cloned());
         regions.sort();
-        Lease { regions, lasts_ms: Some(lasts_ms), number, ..Lease::default() }
+        Lease {
+            regions,
+            sides,
+            seen: Observation { keepers, ..Observation::default() },
+            coverage,
+            ..Lease::default()
+        }
     }
 
     /// The region of each side.
-    pub fn regions(&self) -> &[String; 2] {
+    pub fn regions(&self) -> &[String] {
         &self.regions
+    }
+
+    /// All sides.
+    pub fn sides(&self) -> Sides {
+        self.regions.sides()
     }
 
     /// The side in a region.
@@ -121,6 +146,11 @@ impl Lease {
         self.timer_ms
     }
 
+    /// The sides that are candidates in every permit that the holder may follow. Any of them can end it by waiting.
+    pub fn witnesses(&self) -> Sides {
+        self.timer_ms.and(self.permit()).map_or(Sides::NONE, |permit| permit.others() - self.bystanders)
+    }
+
     /// The last observation.
     pub fn seen(&self) -> &Observation {
         &self.seen
@@ -139,6 +169,11 @@ impl Lease {
     /// Whether this keeper speaks for its side. Before the first permit, any does.
     pub fn is_bound(&self, status: &Status) -> bool {
         self.permit.as_ref().is_none_or(|permit| permit.side_of(&status.keeper).is_some())
+    }
+
+    /// Whether a side has never had a keeper under this lease.
+    pub fn is_vacant(&self, side: Side) -> bool {
+        self.permit().is_none_or(|permit| permit.keepers[side].is_vacant())
     }
 
     /// The keeper of a side, if it is bound and heard.
@@ -168,7 +203,7 @@ impl Lease {
     /// Whether the lease was removed, and no keeper needs to hear that any more.
     pub fn is_over(&self) -> bool {
         let is_done = |side: Side| self.has_confirmed(side) || self.sides[side].is_declared_off;
-        self.lasts_ms.is_none() && (self.permit.is_none() || is_done(0) && is_done(1))
+        self.lasts_ms.is_none() && (self.permit.is_none() || self.sides().iter().all(is_done))
     }
 
     /// What the lease shows about the clients of a side.
@@ -189,15 +224,17 @@ impl Lease {
 
     /// Whether a side may lack the writes of the holder, because it has not become its copy.
     pub fn is_stale(&self, side: Side) -> bool {
-        self.permit().is_some_and(|permit| permit.holder != side && !permit.is_followed)
+        self.permit().is_some_and(|permit| permit.holder != side && !permit.followers.contains(side))
     }
 
     /// How far the end of a side's permit has come, or would come after [`Lease::revoke`].
     pub fn ending(&self, side: Side) -> Progress {
         let Some(permit) = self.permit() else {
-            return Progress::Blocked(if self.keeper(side).is_none() { side } else { 1 - side });
+            let all = [side].into_iter().chain((self.sides() - side).iter());
+            let missing = all.clone().find(|side| self.keeper(*side).is_none());
+            return Progress::Blocked(missing.or(all.last()).unwrap_or(side));
         };
-        let can_wait = side == permit.holder && self.timer_ms.is_some() && self.can_confirm(1 - side);
+        let can_wait = side == permit.holder && self.witnesses().iter().any(|side| self.can_confirm(side));
         if self.sides[side].has_ended {
             Progress::Done
         } else if can_wait || self.can_confirm(side) {
@@ -207,9 +244,19 @@ impl Lease {
         }
     }
 
+    /// The side that must be closed before this one gets the permit: the holder, or else the other side of a pair.
+    pub fn rival(&self, side: Side) -> Option<Side> {
+        let others = self.sides() - side;
+        match self.permit() {
+            Some(permit) if others.contains(permit.holder) => Some(permit.holder),
+            Some(_) if self.regions.len() > 2 => None,
+            _ => others.iter().next(),
+        }
+    }
+
     /// How far the handover to a side has come, or would come after [`Lease::claim`]. Its activation may begin when that is done.
     pub fn handover(&self, side: Side) -> Progress {
-        match self.ending(1 - side) {
+        match self.rival(side).map_or(Progress::Done, |rival| self.ending(rival)) {
             Progress::Done if self.sides[side].holds => Progress::Done,
             blocked @ Progress::Blocked(_) => blocked,
             _ if !self.can_confirm(side) => Progress::Blocked(side),
@@ -228,17 +275,80 @@ impl Lease {
 
     /// As [`Lease::set_terms`], but a timed permit can still end by waiting. Its holder runs the old timer or the new one.
     pub fn change_terms(&mut self, lasts_ms: Option<u64>, now_ms: u64) {
-        let old_ms = self.timer_ms;
+        let (old_ms, witnesses) = (self.timer_ms, self.witnesses());
         self.set_terms(lasts_ms, now_ms);
-        if let Some(&Permit { grant: Grant::Timed(new_ms), .. }) = self.permit() {
-            self.timer_ms = self.timer_ms.or(old_ms.map(|old_ms| old_ms.max(new_ms)));
+        if let Some(&Permit { grant: Grant::Timed(new_ms), candidates, .. }) = self.permit() {
+            self.set_timer(self.timer_ms.or(old_ms.map(|old_ms| old_ms.max(new_ms))), witnesses & candidates);
         }
+    }
+
+    /// Whether the sides can become these now. The holder must stay, and be about to learn of the change.
+    pub fn can_have_sides(&self, regions: &[String]) -> bool {
+        let is_heard = |permit: &Permit| permit.grants(permit.holder) && self.can_confirm(permit.holder);
+        let permit = self.permit().filter(|permit| permit.grant != Grant::Released);
+        permit.is_none_or(|permit| regions.contains(&self.regions[permit.holder]) && is_heard(permit))
+    }
+
+    /// Takes the sides in a new file of the service, if it [can have them](Lease::can_have_sides). A new side is closed.
+    pub fn set_sides(&mut self, regions: &[String], now_ms: u64) {
+        let mut new = Lease::of(regions);
+        if new.regions == self.regions || !self.can_have_sides(regions) {
+            return;
+        }
+        let old = Vec::from_iter(new.regions.iter().map(|region| self.side_in(region)));
+        let renumber = |sides: Sides| {
+            Sides::from_iter((0..old.len()).filter(|side| old[*side].is_some_and(|old| sides.contains(old))))
+        };
+        for (side, old) in old.iter().enumerate().filter_map(|(side, old)| Some((side, (*old)?))) {
+            (new.sides[side], new.coverage[side]) = (self.sides[old].clone(), self.coverage[old]);
+            new.seen.keepers[side].clone_from(&self.seen.keepers[old]);
+        }
+        (new.lasts_ms, new.number) = (self.lasts_ms, self.number.saturating_add(1));
+        new.permit.clone_from(&self.permit);
+        if let Some(permit) = self.permit()
+            && let Some(holder) = renumber(permit.holder.into()).iter().next()
+        {
+            let keepers = old.iter().zip(new.regions()).map(|(old, region)| {
+                old.map_or_else(|| KeeperId::vacant(region), |old| permit.keepers[old].clone())
+            });
+            let (followers, candidates) = (renumber(permit.followers), renumber(permit.candidates));
+            let grant = if candidates.is_empty() { Grant::Untimed } else { permit.grant };
+            let permit = Permit {
+                number: new.number,
+                holder,
+                grant,
+                followers,
+                candidates,
+                keepers: keepers.collect(),
+            };
+            new.seen.has_successor = !candidates.is_empty();
+            new.seen.unfit = (permit.others() - candidates).filter(|_| new.seen.has_successor);
+            (new.permit, new.is_current, new.seen.holder_answers) =
+                (Some(permit), true, self.seen.holder_answers);
+            new.set_timer(self.timer_ms, renumber(self.witnesses()));
+        }
+        *self = new;
+        self.advance(now_ms);
     }
 
     /// Forgets all that a keeper has confirmed, as after a restore. Later numbers will be higher than `number`.
     pub fn doubt(&mut self, number: u64) {
         let Lease { regions, lasts_ms, permit, number: own, coverage, .. } = std::mem::take(self);
-        *self = Lease { regions, lasts_ms, permit, number: number.max(own), coverage, ..Lease::default() };
+        *self = Lease { lasts_ms, permit, number: number.max(own), coverage, ..Lease::of(&regions) };
+    }
+
+    /// The newest permit that anybody knows, if the lease waits because that has other sides than the service's file.
+    pub fn foreign_permit(&self) -> Option<&Permit> {
+        let reported = self.seen.keepers.iter().flatten().filter(|status| status.supports_more_sides);
+        let known =
+            reported.flat_map(|status| &status.permit).chain(&self.permit).chain(self.newest_permit());
+        let newest =
+            known.max_by_key(|permit| permit.number).filter(|permit| permit.grant != Grant::Released);
+        newest.filter(|permit| {
+            !self.is_current
+                && !self.is_own(permit)
+                && (self.permit.is_some() || self.newest_permit().is_some())
+        })
     }
 
     /// Asks for the permit for a side.
@@ -249,8 +359,8 @@ impl Lease {
 
     /// Closes a side, whether it holds the permit or follows.
     pub fn revoke(&mut self, side: Side, now_ms: u64) {
-        if self.permit().is_some_and(|permit| permit.holder != side && permit.is_followed) {
-            self.issue(|permit| permit.is_followed = false);
+        if self.permit().is_some_and(|permit| permit.followers.contains(side)) {
+            self.issue(|permit| permit.followers = permit.followers - side);
             self.sides[side].has_ended = false;
         }
         self.withhold(side, now_ms);
@@ -279,18 +389,21 @@ impl Lease {
 
     /// Notes that a side has become a copy of the holder.
     pub fn note_following(&mut self, side: Side, now_ms: u64) {
-        if self.permit().is_some_and(|permit| permit.holder != side && !permit.is_followed) {
-            self.issue(|permit| permit.is_followed = true);
+        if self.is_stale(side) {
+            self.issue(|permit| permit.followers = permit.followers.iter().chain([side]).collect());
             self.advance(now_ms);
         }
     }
 
     /// Takes a person's word that the keeper which is heard from a side replaces the one that is bound.
     pub fn replace_keeper(&mut self, side: Side, now_ms: u64) {
-        if let Some(new) = self.seen.keepers[side].clone().filter(|status| !self.is_bound(status)) {
+        if let Some(new) = self.seen.keepers[side].clone().filter(|status| !self.is_bound(status))
+            && let Some(holder) =
+                self.permit.as_ref().filter(|permit| self.is_own(permit)).map(|permit| permit.holder)
+        {
             self.issue(|permit| permit.keepers[side] = new.keeper);
-            // The old keeper may still renew.
-            self.timer_ms = None;
+            // The old keeper may still renew, or be renewed.
+            self.set_timer(self.timer_ms.filter(|_| side != holder), self.witnesses() - side);
             (self.sides[side].is_enrolled, self.sides[side].holds) = (false, false);
             self.advance(now_ms);
         }
@@ -298,7 +411,7 @@ impl Lease {
 
     /// Takes the leader's observation. The holder's timer has been over for `closed_for_ms`, if it has run out.
     pub fn observe(&mut self, seen: Observation, closed_for_ms: u64, now_ms: u64) {
-        if seen.number != self.number {
+        if seen.number != self.number || seen.keepers.len() != self.regions.len() {
             return;
         }
         if let Some(holder) =
@@ -308,39 +421,48 @@ impl Lease {
                 (seen.promises != Promises::Running).then(|| now_ms.saturating_sub(closed_for_ms));
         }
         self.seen = seen;
-        self.coverage = [0, 1].map(|side| {
+        let coverage = self.sides().iter().map(|side| {
             let reported = self.keeper(side).map(|status| status.coverage);
             reported.filter(|coverage| *coverage != Coverage::Unknown).unwrap_or(self.coverage[side])
         });
+        self.coverage = coverage.collect();
         // The coordinators have been started from old disks.
         let known =
-            [0, 1].into_iter().filter_map(|side| Some(self.keeper(side)?.permit.as_ref()?.number)).max();
+            self.sides().iter().filter_map(|side| Some(self.keeper(side)?.permit.as_ref()?.number)).max();
         if let Some(number) = known.filter(|number| self.is_current && *number > self.number) {
             self.doubt(number);
         }
         self.advance(now_ms);
     }
 
-    /// Issues the first permit to the only active side, once both keepers are heard and know of no other permit.
+    /// Issues the first permit to the only active side, once all keepers are heard and know of no other permit.
     pub fn enroll(&mut self, holder: Side, now_ms: u64) {
-        let [Some(first), Some(second)] = &self.seen.keepers else { return };
-        let is_new = self.newest_permit().is_none_or(|permit| permit.grant == Grant::Released);
-        let is_new =
-            is_new && [first, second].map(|status| &status.keeper.region).into_iter().eq(&self.regions);
+        let heard = Vec::from_iter(self.seen.keepers.iter().flatten());
+        let keepers = PerSide::from_iter(heard.iter().map(|status| status.keeper.clone()));
+        let (grant, followers) = (Grant::Untimed, self.sides() - holder);
+        let permit = Permit { number: 0, holder, grant, followers, candidates: Sides::NONE, keepers };
+        let is_new = self.newest_permit().is_none_or(|permit| permit.grant == Grant::Released)
+            && self.foreign_permit().is_none();
+        let is_known = self.is_own(&permit) && heard.iter().all(|status| permit.suits(status));
         // With a wrong port, the keeper would report a healthy server as down.
-        if is_new && self.lasts_ms.is_some() && [first, second][holder].is_listening {
-            let keepers = [first.keeper.clone(), second.keeper.clone()];
+        if is_new && is_known && self.lasts_ms.is_some() && heard[holder].is_listening {
             self.wish = Wish::Unchanged;
-            self.begin_with(Permit { number: 0, holder, grant: Grant::Untimed, is_followed: true, keepers });
+            self.begin_with(permit);
             self.advance(now_ms);
         }
     }
 
     fn withhold(&mut self, side: Side, now_ms: u64) {
-        if self.wish != Wish::For(1 - side) {
+        if !matches!(self.wish, Wish::For(other) if other != side) {
             self.wish = Wish::NotFor(side);
         }
         self.advance(now_ms);
+    }
+
+    fn is_own(&self, permit: &Permit) -> bool {
+        self.sides().contains(permit.holder)
+            && permit.regions().eq(self.regions())
+            && (permit.followers - permit.others()).is_empty()
     }
 
     fn known_permits(&self) -> impl Iterator<Item = &Permit> {
@@ -348,10 +470,7 @@ impl Lease {
     }
 
     fn newest_permit(&self) -> Option<&Permit> {
-        let is_own = |permit: &&Permit| {
-            permit.holder < 2 && permit.keepers.iter().map(|keeper| &keeper.region).eq(&self.regions)
-        };
-        self.known_permits().filter(is_own).max_by_key(|permit| permit.number)
+        self.known_permits().filter(|permit| self.is_own(permit)).max_by_key(|permit| permit.number)
     }
 
     fn begin_with(&mut self, permit: Permit) {
@@ -361,14 +480,29 @@ impl Lease {
     }
 
     fn issue(&mut self, change: impl FnOnce(&mut Permit)) {
+        let mut witnesses = self.witnesses();
         let Some(permit) = &mut self.permit else { return };
+        let old = permit.clone();
         change(permit);
+        permit.candidates = permit.candidates.filter(|_| matches!(permit.grant, Grant::Timed(_)));
         if self.is_current {
             self.number = self.number.saturating_add(1);
             permit.number = self.number;
         }
-        self.timer_ms.take_if(|_| permit.grant != Grant::Revoked);
+        // Until the holder confirms this permit, it may follow any since its last confirmation.
+        if permit.grant != Grant::Revoked {
+            let is_same = |side: Side| permit.grant == old.grant && permit.keepers[side] == old.keepers[side];
+            witnesses = (witnesses & permit.candidates & permit.followers)
+                .filter(|side| is_same(side) && is_same(permit.holder));
+        }
+        self.set_timer(self.timer_ms, witnesses);
         self.seen.promises = Promises::Running;
+    }
+
+    fn set_timer(&mut self, timer_ms: Option<u64>, witnesses: Sides) {
+        self.timer_ms = timer_ms.filter(|_| !witnesses.is_empty());
+        self.bystanders =
+            self.timer_ms.and(self.permit()).map_or(Sides::NONE, |permit| permit.others() - witnesses);
     }
 
     fn end(&mut self, side: Side, now_ms: u64) {
@@ -387,12 +521,15 @@ impl Lease {
             }
             return;
         };
-        if grant != Grant::Revoked && [Wish::NotFor(holder), Wish::For(1 - holder)].contains(&self.wish) {
+        let is_for_other = matches!(self.wish, Wish::For(side) if side != holder);
+        if grant != Grant::Revoked && (is_for_other || self.wish == Wish::NotFor(holder)) {
             self.issue(|permit| permit.grant = Grant::Revoked);
             self.sides[holder].holds = false;
         }
-        self.follow_side(0, now_ms);
-        self.follow_side(1, now_ms);
+        for side in self.sides().iter() {
+            self.fill_vacancy(side);
+            self.follow_side(side, now_ms);
+        }
         self.hand_over();
         self.follow_terms(lasts_ms);
     }
@@ -401,10 +538,20 @@ impl Lease {
     fn catch_up(&mut self) {
         let newest =
             self.newest_permit().filter(|permit| permit.grant != Grant::Released || self.lasts_ms.is_none());
-        let Some(newest) = newest.cloned() else { return };
+        let Some(newest) = newest.filter(|_| self.foreign_permit().is_none()).cloned() else { return };
         self.permit = Some(newest.clone());
-        if (0..2).all(|side| self.keeper(side).is_some() || self.sides[side].is_declared_off) {
+        let has_reported = |side: Side| self.keeper(side).is_some() || self.sides[side].is_declared_off;
+        if self.sides().iter().all(|side| has_reported(side) || newest.keepers[side].is_vacant()) {
             self.begin_with(newest);
+        }
+    }
+
+    fn fill_vacancy(&mut self, side: Side) {
+        if let Some((permit, status)) = self.permit().zip(self.seen.keepers[side].clone())
+            && permit.keepers[side].is_vacant()
+            && permit.suits(&status)
+        {
+            self.issue(|permit| permit.keepers[side] = status.keeper);
         }
     }
 
@@ -428,15 +575,18 @@ impl Lease {
             && let Some(permit) = self.permit().filter(|permit| permit.grant == Grant::Revoked)
             // The new permit is untimed, so waiting could not end it again.
             && (permit.holder != side || self.keeper(side).is_some())
-            && self.sides[1 - side].has_ended
+            && self.rival(side).is_none_or(|rival| self.sides[rival].has_ended)
         {
+            // The copies of another holder are closed until they follow this one.
+            let former = permit.followers.filter(|_| permit.holder != side);
             self.issue(|permit| {
-                permit.is_followed &= permit.holder == side;
-                (permit.holder, permit.grant) = (side, Grant::Untimed);
+                (permit.holder, permit.grant, permit.followers) =
+                    (side, Grant::Untimed, permit.followers - former);
             });
+            former.iter().for_each(|side| self.sides[side].has_ended = false);
             self.sides[side] =
                 SideState { is_enrolled: self.sides[side].is_enrolled, ..SideState::default() };
-            (self.seen.holder_answers, self.seen.has_successor) = (None, false);
+            (self.seen.holder_answers, self.seen.has_successor, self.seen.unfit) = (None, false, Sides::NONE);
         }
     }
 
@@ -444,17 +594,19 @@ impl Lease {
     fn follow_terms(&mut self, lasts_ms: u64) {
         let granted = self.permit().filter(|permit| permit.grants(permit.holder));
         let Some(permit) = granted.filter(|permit| self.keeper(permit.holder).is_some()) else { return };
-        let is_timed = permit.is_followed && self.seen.has_successor;
+        let candidates = (permit.followers - self.seen.unfit).filter(|_| self.seen.has_successor);
+        let keeper =
+            |side: Side| self.keeper(side).map_or(&permit.keepers[side], |status| &status.keeper).clone();
         let wanted = Permit {
-            grant: if is_timed { Grant::Timed(lasts_ms) } else { Grant::Untimed },
-            keepers: [0, 1]
-                .map(|side| self.keeper(side).map_or(&permit.keepers[side], |status| &status.keeper).clone()),
+            grant: if candidates.is_empty() { Grant::Untimed } else { Grant::Timed(lasts_ms) },
+            candidates,
+            keepers: self.sides().iter().map(keeper).collect(),
             ..*permit
         };
         if wanted != *permit {
             self.issue(|permit| *permit = wanted);
-        } else if is_timed && self.has_confirmed(wanted.holder) {
-            self.timer_ms = Some(lasts_ms);
+        } else if self.has_confirmed(wanted.holder) {
+            self.set_timer(Some(lasts_ms), candidates);
         }
     }
 }

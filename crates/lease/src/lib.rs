@@ -14,14 +14,16 @@ mod leader;
 mod lease;
 mod permit;
 mod report;
+mod sides;
 
-pub use keeper::{Gate, Keeper};
+pub use keeper::{Answers, Gate, Keeper};
 pub use leader::{Leader, Observation, Promises};
 pub use lease::{Health, Lease, Progress};
-pub use permit::{Grant, KeeperId, Permit, Side};
+pub use permit::{Grant, KeeperId, Permit};
 pub use report::{Coverage, Fault, Opening, Report, Status};
+pub use sides::{PerSide, Side, Sides};
 
-/// How often a keeper asks both sources.
+/// How often a keeper asks the leader and the other keepers.
 pub const RENEW_INTERVAL_MS: u64 = 1000;
 /// A promise lasts this much longer than the holder's timer, because clocks run at different rates.
 pub const MARGIN_MS: u64 = 1000;

@@ -1,9 +1,13 @@
 //! The permit: which side may serve, and on which terms.
 
+use baton_plan::stored::since_6;
 use serde::{Deserialize, Serialize};
 
-/// One of the two sides: 0 or 1, in the order of their regions' names.
-pub type Side = usize;
+use crate::report::Status;
+use crate::sides::{PerSide, Side, Sides};
+
+/// No keeper has a journal with this id.
+const NO_JOURNAL: &str = "none";
 
 /// One keeper together with its journal.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -15,7 +19,7 @@ pub struct KeeperId {
     pub journal: String,
     /// The name in its certificate; empty without one.
     pub name: String,
-    /// Where the other keeper reaches it.
+    /// Where the other keepers reach it.
     pub address: String,
 }
 
@@ -23,6 +27,15 @@ impl KeeperId {
     /// A keeper with these values.
     pub fn new(region: String, journal: String, name: String, address: String) -> KeeperId {
         KeeperId { region, journal, name, address }
+    }
+
+    /// The place of a new side's keeper, which the first one that is heard there takes.
+    pub(crate) fn vacant(region: &str) -> KeeperId {
+        KeeperId { region: region.to_owned(), journal: NO_JOURNAL.to_owned(), ..KeeperId::default() }
+    }
+
+    pub(crate) fn is_vacant(&self) -> bool {
+        self.journal == NO_JOURNAL
     }
 
     /// Whether the other is this keeper, perhaps with another address or its first certificate.
@@ -49,6 +62,7 @@ pub enum Grant {
 
 /// The only answer of the protocol. Giving it to its holder renews it.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(from = "StoredPermit", into = "StoredPermit")]
 #[non_exhaustive]
 pub struct Permit {
     /// Rises with each change.
@@ -57,13 +71,61 @@ pub struct Permit {
     pub holder: Side,
     /// Its terms.
     pub grant: Grant,
-    /// The other side is a copy of the holder, and is open for reading.
-    pub is_followed: bool,
+    /// The copies of the holder, which are open for reading.
+    pub followers: Sides,
+    /// The sides that could take over. Together they renew the permit. It is timed exactly if there are any.
+    pub candidates: Sides,
     /// The keeper of each side.
-    pub keepers: [KeeperId; 2],
+    pub keepers: PerSide<KeeperId>,
+}
+
+/// A permit for two sides has the form of cluster version 5, in which released keepers read and return it.
+#[derive(Serialize, Deserialize)]
+struct StoredPermit {
+    number: u64,
+    holder: Side,
+    grant: Grant,
+    is_followed: bool,
+    keepers: [KeeperId; 2],
+    /// The further keepers, the followers and the candidates.
+    #[serde(default, with = "since_6")]
+    more: Option<(Vec<KeeperId>, Sides, Sides)>,
+}
+
+impl From<Permit> for StoredPermit {
+    fn from(Permit { number, holder, grant, followers, candidates, keepers }: Permit) -> StoredPermit {
+        let more = (keepers.len() > 2).then(|| (keepers[2..].to_vec(), followers, candidates));
+        let keepers = [keepers[0].clone(), keepers[1].clone()];
+        StoredPermit { number, holder, grant, is_followed: !followers.is_empty(), keepers, more }
+    }
+}
+
+impl From<StoredPermit> for Permit {
+    fn from(StoredPermit { number, holder, grant, is_followed, keepers, more }: StoredPermit) -> Permit {
+        let other = |condition: bool| (Sides::from_iter(0..2) - holder).filter(|_| condition);
+        let (further, followers, candidates) =
+            more.unwrap_or((Vec::new(), other(is_followed), other(matches!(grant, Grant::Timed(_)))));
+        let keepers = keepers.into_iter().chain(further).collect();
+        Permit { number, holder, grant, followers, candidates, keepers }
+    }
 }
 
 impl Permit {
+    /// All sides but the holder.
+    pub fn others(&self) -> Sides {
+        self.keepers.sides() - self.holder
+    }
+
+    /// The region of each side.
+    pub fn regions(&self) -> impl Iterator<Item = &String> {
+        self.keepers.iter().map(|keeper| &keeper.region)
+    }
+
+    /// Whether a keeper may get it. One that knows only pairs would overlook the further sides.
+    pub(crate) fn suits(&self, status: &Status) -> bool {
+        self.keepers.len() == 2 || status.supports_more_sides
+    }
+
     /// The side that is bound to this keeper.
     pub fn side_of(&self, keeper: &KeeperId) -> Option<Side> {
         self.keepers.iter().position(|bound| bound.is_continued_by(keeper))
@@ -76,7 +138,7 @@ impl Permit {
 
     /// Whether a side may serve, or answer as a copy.
     pub fn opens(&self, side: Side) -> bool {
-        self.grants(side) || side != self.holder && self.is_followed || self.grant == Grant::Released
+        self.grants(side) || self.followers.contains(side) || self.grant == Grant::Released
     }
 
     /// Whether it is a promise when it is given to this keeper.

@@ -21,7 +21,7 @@ pub struct Status {
     pub is_open: bool,
     /// A server listens on each of them.
     pub is_listening: bool,
-    /// The other keeper does not answer it.
+    /// Another keeper does not answer it.
     pub misses_peer: bool,
     /// Its kernel lets other programs delete the rules while the keeper runs.
     pub can_be_flushed: bool,
@@ -36,6 +36,12 @@ pub struct Status {
     /// The ports of earlier flags, which it still protects.
     #[serde(default, with = "since_6")]
     pub retained: Vec<SocketAddr>,
+    /// The regions of the keepers that do not answer it.
+    #[serde(default, with = "since_6")]
+    pub missed: Vec<String>,
+    /// It can follow a permit with more than two sides.
+    #[serde(default, with = "since_6")]
+    pub supports_more_sides: bool,
 }
 
 impl Status {
@@ -51,7 +57,8 @@ impl Status {
 
     /// Drops what cluster version 5 cannot store.
     pub fn drop_problems(&mut self) {
-        (self.coverage, self.fault, self.retained) = Default::default();
+        (self.coverage, self.fault, self.retained, self.missed, self.supports_more_sides) =
+            Default::default();
     }
 }
 
@@ -116,4 +123,7 @@ pub struct Report {
     pub quiet_ms: u64,
     /// Whether the holder answered clients when it got that promise.
     pub holder_answers: Option<bool>,
+    /// The region of the keeper that is asked. Two addresses may lead to one keeper, which must not count twice.
+    #[serde(default)]
+    pub addressee: Option<String>,
 }

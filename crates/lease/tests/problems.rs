@@ -23,7 +23,7 @@ impl Pair {
         let keepers = regions.clone().map(|region| Keeper::start(id(region), None, 0));
         let mut host = Status::default();
         (host.is_open, host.is_listening) = (true, true);
-        let (lease, hosts) = (Lease::new(regions, 6000, 0), [host.clone(), host]);
+        let (lease, hosts) = (Lease::new(&regions, 6000, 0), [host.clone(), host]);
         let mut pair = Pair { lease, leader: Leader::new(0), keepers, hosts, stuck: None, now_ms: 0 };
         pair.pass(6000);
         assert_eq!(pair.lease.timer_ms(), Some(6000));

@@ -31,12 +31,31 @@ enum Broken {
     RestoreIsTrusted,
     LostJournalKeepsItsId,
     ActivatesBeforeConfirmation,
+    OneCandidateRenews,
+    AnswersOfOldRequestsCount,
+    OneKeeperCountsTwice,
+    NewCandidateCountsAtOnce,
+    OneKeeperOpensAfterBoot,
+    RestoreWaitsForTwo,
+    RestoreIgnoresOtherSides,
+}
+
+/// How the search begins. The first side serves, and the others follow.
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum Start {
+    /// The permit is about to become timed.
+    Untimed,
+    Pair,
+    /// A third side has joined the pair, and is about to become a candidate. The backup does not know it.
+    Joining,
+    Three,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Hash)]
 enum Source {
     Leader,
-    Peer,
+    /// These keepers answer one request.
+    Peers(Sides),
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -70,7 +89,13 @@ enum Disturbance {
     Restore,
     Terms(u64),
     RemoveAndAdd,
+    /// The side can no longer take over, or can again.
+    ChangeFitness(Side),
+    RemoveSide(Side),
 }
+
+/// Each permit with the side that was asked, or `None` for the leader.
+type Replies = Vec<(Option<Side>, Permit)>;
 
 #[derive(Debug, Clone, Copy, PartialEq, Hash)]
 struct Timer {
@@ -81,7 +106,7 @@ struct Timer {
 #[derive(Debug, Clone, PartialEq, Hash)]
 enum Late {
     Request(Side, Source, Timer, Box<Report>),
-    Answer(Side, Timer, Box<Permit>),
+    Answer(Side, Timer, Replies),
     Observation(Box<Observation>),
 }
 
@@ -97,6 +122,9 @@ struct Host {
     /// The check before the server's start has failed.
     is_held: bool,
     has_broken_disk: bool,
+    is_fit: bool,
+    /// Only a broken keeper has these.
+    old_answers: Answers,
 }
 
 #[derive(Debug, Clone, PartialEq, Hash)]
@@ -104,7 +132,7 @@ struct World {
     now_ms: u64,
     lease: Lease,
     leader: Leader,
-    hosts: [Host; 2],
+    hosts: Vec<Host>,
     late: Option<Late>,
     /// The side that a run waits to activate.
     claimed: Option<Side>,
@@ -116,12 +144,14 @@ struct Budget {
     disturbances: u8,
     claims: u8,
     waits: u8,
+    rebuilds: u8,
 }
 
 struct Search {
     broken: Option<Broken>,
-    /// Its lease is also the backup, and the state of the deposed leader.
     start: World,
+    /// Also the state of the deposed leader.
+    backup: Lease,
 }
 
 impl Host {
@@ -134,12 +164,12 @@ impl Host {
 }
 
 impl Search {
-    /// East serves, and west follows. The permit is timed, or is about to become so.
-    fn new(broken: Option<Broken>, is_timed: bool, budget: Budget) -> Search {
-        let regions = ["e", "w"].map(str::to_owned);
-        let hosts = regions.clone().map(|region| {
-            let id = KeeperId::new(region, String::new(), String::new(), String::new());
-            let (keeper, is_writer) = (Keeper::start(id.clone(), None, START_MS), id.region == "e");
+    fn new(broken: Option<Broken>, start: Start, budget: Budget) -> Search {
+        let regions = ["a", "b", "c"].map(str::to_owned);
+        let regions = &regions[..if matches!(start, Start::Joining | Start::Three) { 3 } else { 2 }];
+        let hosts = regions.iter().map(|region| {
+            let id = KeeperId::new(region.clone(), String::new(), String::new(), String::new());
+            let (keeper, is_writer) = (Keeper::start(id.clone(), None, START_MS), id.region == "a");
             Host {
                 id,
                 keeper,
@@ -149,19 +179,38 @@ impl Search {
                 is_writer,
                 is_held: false,
                 has_broken_disk: false,
+                is_fit: true,
+                old_answers: Answers::default(),
             }
         });
-        let (lease, leader) = (Lease::new(regions, LASTS_MS, 0), Leader::new(START_MS));
+        let lease = Lease::new(if start == Start::Joining { &regions[..2] } else { regions }, LASTS_MS, 0);
+        let (leader, hosts) = (Leader::new(START_MS), hosts.collect());
         let mut world =
             World { now_ms: START_MS, lease, leader, hosts, late: None, claimed: None, left: budget };
-        let sound = Search { broken: None, start: world.clone() };
-        for _ in 0..if is_timed { 4 } else { 2 } {
-            (0..2).for_each(|side| sound.renew(&mut world, side, Source::Leader));
-            let seen = sound.observe(&world);
-            world.commit(seen);
+        let sound = Search { broken: None, start: world.clone(), backup: world.lease.clone() };
+        let settle = |world: &mut World, rounds: usize| {
+            for _ in 0..rounds {
+                (0..regions.len()).for_each(|side| sound.renew(world, side, Source::Leader));
+                let seen = sound.observe(world);
+                world.commit(seen);
+            }
+        };
+        settle(&mut world, if start == Start::Untimed { 2 } else { 4 });
+        let backup = world.lease.clone();
+        if start == Start::Joining {
+            world.lease.set_sides(regions, 0);
+            settle(&mut world, 2);
+            world.lease.note_following(2, 0);
+            settle(&mut world, 1);
+            assert!(world.lease.permit().unwrap().candidates.contains(2));
         }
-        assert_eq!(world.lease.timer_ms().is_some(), is_timed);
-        Search { broken, start: world }
+        let witnesses = match start {
+            Start::Untimed => &[][..],
+            Start::Pair | Start::Joining => &[1],
+            Start::Three => &[1, 2],
+        };
+        assert_eq!(Vec::from_iter(world.lease.witnesses().iter()), witnesses);
+        Search { broken, start: world, backup }
     }
 
     fn breaks(&self, rule: Broken) -> bool {
@@ -173,23 +222,59 @@ impl Search {
         (status.is_open, status.is_listening) = (true, true);
         let mut report = keeper.report(status, world.now_ms);
         report.holder_answers = None;
-        if self.breaks(Broken::TimedInTheLogFirst)
+        if (self.breaks(Broken::TimedInTheLogFirst) || self.breaks(Broken::NewCandidateCountsAtOnce))
             && world.lease.permit().is_some_and(|permit| permit.grants(side))
         {
             report.status.permit = world.lease.permit().cloned();
         }
+        if self.breaks(Broken::RestoreIgnoresOtherSides) && world.lease.regions().len() == 2 {
+            report.status.supports_more_sides = false;
+        }
         (Timer { began_ms: world.now_ms, lasts_ms: keeper.timer_ms() }, report)
     }
 
-    fn answer(&self, world: &mut World, side: Side, source: Source, report: Report) -> Option<Permit> {
-        let peer = &mut world.hosts[1 - side].keeper;
-        match source {
-            Source::Leader if self.breaks(Broken::LeaderForgetsItsPromise) && side == 0 => {
-                world.lease.permit().cloned()
+    fn answer(&self, world: &mut World, side: Side, source: Source, mut report: Report) -> Replies {
+        let Source::Peers(peers) = source else {
+            let permit = match self.breaks(Broken::LeaderForgetsItsPromise) && side == 0 {
+                true => world.lease.permit().cloned(),
+                false => world.leader.answer(&world.lease, report, world.now_ms),
+            };
+            return Vec::from_iter(permit.map(|permit| (None, permit)));
+        };
+        let replies = peers.iter().filter_map(|asked| {
+            let region = &world.hosts[asked].id.region;
+            report.addressee =
+                Some(world.hosts[side].keeper.peers().find(|peer| peer.region == *region)?.region.clone());
+            let reached = match self.breaks(Broken::OneKeeperCountsTwice) {
+                true => report.addressee.take().and(peers.iter().next())?,
+                false => asked,
+            };
+            let peer = &mut world.hosts[reached].keeper;
+            let permit = match self.breaks(Broken::KeeperForgetsItsPromise) {
+                true => peer.permit().cloned(),
+                false => peer.answer(&report, world.now_ms),
+            };
+            Some((Some(asked), permit?))
+        });
+        replies.collect()
+    }
+
+    fn receive(&self, world: &mut World, side: Side, timer: Timer, replies: Replies) {
+        let mut answers = world.hosts[side].old_answers.clone();
+        for (asked, permit) in replies {
+            let host = &world.hosts[side];
+            let present = if self.breaks(Broken::OneKeeperOpensAfterBoot) { Gate::Open } else { host.gate };
+            let counts = |asked: Side| {
+                host.keeper.count(&mut answers, &world.hosts[asked].id.region, &permit, present)
+            };
+            if asked.is_none_or(counts) || self.breaks(Broken::OneCandidateRenews) {
+                self.accept(world, side, timer, permit);
             }
-            Source::Leader => world.leader.answer(&world.lease, report, world.now_ms),
-            Source::Peer if self.breaks(Broken::KeeperForgetsItsPromise) => peer.permit().cloned(),
-            Source::Peer => peer.answer(&report.status, world.now_ms),
+        }
+        if self.breaks(Broken::AnswersOfOldRequestsCount)
+            && world.hosts[side].old_answers == Answers::default()
+        {
+            world.hosts[side].old_answers = answers;
         }
     }
 
@@ -219,9 +304,8 @@ impl Search {
         loop {
             let before = world.hosts[side].keeper.clone();
             let (timer, report) = self.request(world, side);
-            if let Some(permit) = self.answer(world, side, source, report) {
-                self.accept(world, side, timer, permit);
-            }
+            let replies = self.answer(world, side, source, report);
+            self.receive(world, side, timer, replies);
             if world.hosts[side].keeper == before {
                 return;
             }
@@ -229,7 +313,10 @@ impl Search {
     }
 
     fn observe(&self, world: &World) -> Observation {
-        world.leader.observe(&world.lease, |_| true, world.now_ms).0
+        let is_fit = |side: Side| {
+            world.hosts.iter().any(|host| host.is_fit && host.id.region == world.lease.regions()[side])
+        };
+        world.leader.observe(&world.lease, is_fit, world.now_ms).0
     }
 
     fn restart(&self, world: &mut World, side: Side) {
@@ -265,8 +352,8 @@ impl Search {
             }
             Disturbance::LateAnswer(side, source) => {
                 let (timer, report) = self.request(world, side);
-                world.late =
-                    Some(Late::Answer(side, timer, self.answer(world, side, source, report)?.into()));
+                let replies = Some(self.answer(world, side, source, report)).filter(|all| !all.is_empty())?;
+                world.late = Some(Late::Answer(side, timer, replies));
             }
             Disturbance::LateObservation(side) => {
                 self.renew(world, side, Source::Leader);
@@ -275,7 +362,7 @@ impl Search {
             }
             Disturbance::Crash(side) => {
                 let (before, (timer, report)) = (world.hosts[side].clone(), self.request(world, side));
-                let permit = self.answer(world, side, Source::Leader, report)?;
+                let (_, permit) = self.answer(world, side, Source::Leader, report).pop()?;
                 self.accept(world, side, timer, permit);
                 let host = &mut world.hosts[side];
                 if self.breaks(Broken::JournalBeforeKernel) {
@@ -290,14 +377,14 @@ impl Search {
             Disturbance::BreakDisk(side) => world.hosts[side].has_broken_disk = true,
             Disturbance::Restart(side) => self.restart(world, side),
             Disturbance::Reboot(side) => self.reboot(world, side),
-            // The host stays off until the other keeper knows of the revocation.
+            // The host stays off until another keeper knows of the revocation.
             Disturbance::PowerFence(side) => {
-                world.hosts[1 - side]
-                    .journal
-                    .as_ref()
-                    .filter(|known| Some(*known) == world.lease.permit())?;
+                let permit = world.lease.permit()?;
+                let knows =
+                    |other: &Side| *other != side && world.hosts[*other].journal.as_ref() == Some(permit);
+                (0..world.hosts.len()).find(knows)?;
                 self.reboot(world, side);
-                world.lease.note_power_off(side, 0);
+                world.lease.note_power_off(world.place(side)?, 0);
             }
             Disturbance::LoseJournal(side) => {
                 let host = &mut world.hosts[side];
@@ -310,28 +397,40 @@ impl Search {
             // After a restore, the person would have to know what the lost journal knew.
             Disturbance::ReplaceKeeper(side) => {
                 world.lease.permit()?;
-                world.lease.replace_keeper(side, 0);
+                world.lease.replace_keeper(world.place(side)?, 0);
             }
             Disturbance::NewLeader => self.elect(world),
             Disturbance::AskDeposedLeader(side) => {
-                let permit =
-                    self.start.lease.permit().filter(|_| self.breaks(Broken::DeposedLeaderRenews))?;
+                let permit = self.backup.permit().filter(|_| self.breaks(Broken::DeposedLeaderRenews))?;
                 self.accept(world, side, self.request(world, side).0, permit.clone());
             }
             Disturbance::Restore => {
-                (world.lease, world.claimed) = (self.start.lease.clone(), None);
+                (world.lease, world.claimed) = (self.backup.clone(), None);
                 if !self.breaks(Broken::RestoreIsTrusted) {
                     world.lease.doubt(10_000 - 1000 * u64::from(world.left.disturbances));
+                }
+                if self.breaks(Broken::RestoreWaitsForTwo) {
+                    world.lease.declare_off(2, 0);
                 }
                 self.elect(world);
             }
             Disturbance::Terms(lasts_ms) => world.lease.change_terms(Some(lasts_ms), 0),
             // The engine refuses this while a side is closed that may write.
             Disturbance::RemoveAndAdd => {
-                world.lease.permit().filter(|permit| permit.is_followed && world.claimed.is_none())?;
+                world
+                    .lease
+                    .permit()
+                    .filter(|permit| permit.followers == permit.others() && world.claimed.is_none())?;
                 world.lease.set_terms(None, 0);
                 self.renew(world, 0, Source::Leader);
                 world.lease.set_terms(Some(LASTS_MS), 0);
+            }
+            Disturbance::ChangeFitness(side) => world.hosts[side].is_fit ^= world.hosts.len() > 2,
+            // The engine refuses this during a move.
+            Disturbance::RemoveSide(side) => {
+                let mut regions = world.lease.regions().to_vec();
+                regions.remove(world.place(side).filter(|_| regions.len() > 2 && world.claimed.is_none())?);
+                world.lease.set_sides(&regions, 0);
             }
         }
         Some(())
@@ -342,9 +441,21 @@ impl World {
     /// The lease only records its times, so one time for all keeps the search small.
     fn commit(&mut self, seen: Observation) {
         self.lease.observe(seen, 0, 0);
-        if self.hosts[0].is_writer != self.hosts[1].is_writer {
-            self.lease.enroll(usize::from(self.hosts[1].is_writer), 0);
+        let writers = Vec::from_iter((0..self.hosts.len()).filter(|side| self.hosts[*side].is_writer));
+        if let [writer] = writers[..]
+            && let Some(place) = self.place(writer)
+        {
+            self.lease.enroll(place, 0);
         }
+    }
+
+    fn has_two_writers(&self) -> bool {
+        self.hosts.iter().filter(|host| host.is_writer && host.is_open(self.now_ms)).count() > 1
+    }
+
+    /// The number of a host's side in the lease.
+    fn place(&self, side: Side) -> Option<Side> {
+        self.lease.side_in(&self.hosts[side].id.region)
     }
 }
 
@@ -360,7 +471,7 @@ impl Model for Search {
         use Disturbance::*;
         events.extend([Event::Deliver, Event::TimePasses]);
         let mut disturbances = vec![NewLeader, Restore, Terms(3000), Terms(12_000), RemoveAndAdd];
-        for side in 0..2 {
+        for side in 0..world.hosts.len() {
             events.extend([Event::Claim(side), Event::Rebuild(side)]);
             let own = [
                 LateObservation,
@@ -372,9 +483,19 @@ impl Model for Search {
                 LoseJournal,
                 ReplaceKeeper,
                 AskDeposedLeader,
+                ChangeFitness,
+                RemoveSide,
             ];
             disturbances.extend(own.map(|disturbance| disturbance(side)));
-            for source in [Source::Leader, Source::Peer] {
+            let others = Sides::from_iter(0..world.hosts.len()) - side;
+            let single = others.iter().map(Sides::from).filter(|one| *one != others);
+            // Only the holder needs several answers to one request.
+            let is_holder = world.hosts[side]
+                .journal
+                .as_ref()
+                .is_some_and(|own| own.keepers[own.holder].region == world.hosts[side].id.region);
+            let all = Some(others).filter(|_| is_holder || world.hosts.len() == 2);
+            for source in single.chain(all).map(Source::Peers).chain([Source::Leader]) {
                 events.push(Event::Renew(side, source));
                 disturbances.extend([LateRequest(side, source), LateAnswer(side, source)]);
             }
@@ -390,10 +511,10 @@ impl Model for Search {
             Event::Renew(side, source) => self.renew(&mut world, side, source),
             Event::Deliver => match world.late.take()? {
                 Late::Request(side, source, timer, report) => {
-                    let permit = self.answer(&mut world, side, source, *report);
-                    world.late = permit.map(|permit| Late::Answer(side, timer, permit.into()));
+                    let replies = self.answer(&mut world, side, source, *report);
+                    world.late = (!replies.is_empty()).then_some(Late::Answer(side, timer, replies));
                 }
-                Late::Answer(side, timer, permit) => self.accept(&mut world, side, timer, *permit),
+                Late::Answer(side, timer, replies) => self.receive(&mut world, side, timer, replies),
                 Late::Observation(seen) => world.commit(*seen),
             },
             Event::TimePasses => {
@@ -401,21 +522,37 @@ impl Model for Search {
                 world.now_ms += LASTS_MS + MARGIN_MS;
             }
             Event::Claim(side)
-                if world.claimed == Some(side) || world.lease.handover(side) == Progress::Done =>
+                if world.claimed == Some(side)
+                    || world.lease.handover(world.place(side)?) == Progress::Done =>
+            {
+                return None;
+            }
+            // Two witnesses are alike, so the first move needs to try only one.
+            Event::Claim(1)
+                if self.start.lease.witnesses().contains(2)
+                    && world.left.claims == self.start.left.claims =>
             {
                 return None;
             }
             Event::Claim(side) => {
                 (world.left.claims, world.claimed) = (world.left.claims.checked_sub(1)?, Some(side));
-                world.lease.claim(side, 0);
+                let place = world.place(side)?;
+                world.lease.claim(place, 0);
                 if self.breaks(Broken::HandoverDoesNotWait) {
-                    world.lease.note_power_off(1 - side, 0);
+                    world.lease.note_power_off(world.lease.rival(place)?, 0);
                 }
             }
             Event::Rebuild(side) => {
-                world.lease.permit().filter(|permit| permit.grants(1 - side) && world.claimed.is_none())?;
+                let place = world.place(side).filter(|_| world.claimed.is_none())?;
+                world
+                    .lease
+                    .permit()
+                    .filter(|permit| permit.holder != place && permit.grants(permit.holder))?;
                 world.hosts[side].is_writer &= self.breaks(Broken::OpensWithoutFollowing);
-                world.lease.note_following(side, 0);
+                world.lease.note_following(place, 0);
+                if world.hosts.len() > 2 && world != *before {
+                    world.left.rebuilds = world.left.rebuilds.checked_sub(1)?;
+                }
             }
             Event::Disturb(disturbance) => {
                 self.disturb(&mut world, disturbance).filter(|()| world != *before)?;
@@ -428,11 +565,12 @@ impl Model for Search {
             world.commit(seen);
         }
         let lease = &world.lease;
-        let may_begin = |side: &mut Side| match self.breaks(Broken::ActivatesBeforeConfirmation) {
-            true => lease.permit().is_some_and(|permit| permit.grants(*side)),
-            false => lease.handover(*side) == Progress::Done,
+        let may_begin = |place: Side| match self.breaks(Broken::ActivatesBeforeConfirmation) {
+            true => lease.permit().is_some_and(|permit| permit.grants(place)),
+            false => lease.handover(place) == Progress::Done,
         };
-        if let Some(side) = world.claimed.take_if(may_begin) {
+        if let Some(side) = world.claimed.filter(|side| world.place(*side).is_some_and(may_begin)) {
+            world.claimed = None;
             world.hosts[side].is_writer = true;
         }
         (world != *before).then_some(world)
@@ -440,24 +578,50 @@ impl Model for Search {
 
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
-            Property::always("one writer", |_, world: &World| {
-                !world.hosts.iter().all(|host| host.is_writer && host.is_open(world.now_ms))
+            Property::always("one writer", |_, world: &World| !world.has_two_writers()),
+            Property::sometimes("the last side takes over", |_, world: &World| {
+                world.hosts[world.hosts.len() - 1].is_writer
             }),
-            Property::sometimes("west takes over", |_, world: &World| world.hosts[1].is_writer),
         ]
     }
 }
 
 /// The shortest way to two writers, if there is one.
-fn search(broken: Option<Broken>, is_timed: bool, budget: Budget) -> Option<Vec<Event>> {
-    let checker = Search::new(broken, is_timed, budget).checker().spawn_bfs().join();
-    println!("{broken:?}, {budget:?}: {} states", checker.unique_state_count());
-    checker.assert_any_discovery("west takes over");
+fn search(broken: Option<Broken>, start: Start, budget: Budget) -> Option<Vec<Event>> {
+    let checker = Search::new(broken, start, budget).checker().spawn_bfs().join();
+    println!("{broken:?}, {start:?}, {budget:?}: {} states", checker.unique_state_count());
+    checker.assert_any_discovery("the last side takes over");
     checker.discovery("one writer").map(|path| path.into_actions())
 }
 
+/// Three keepers have too many states for several disturbances, so these are tried in random orders.
+fn wander(broken: Option<Broken>, start: Start, stories: u64) -> Option<Vec<Event>> {
+    let search = Search::new(broken, start, budget(3, 3, 3));
+    let found = (0..stories).find_map(|seed| {
+        let (mut world, mut story, mut chance) =
+            (search.start.clone(), Vec::new(), fastrand::Rng::with_seed(seed));
+        for _ in 0..60 {
+            let mut events = Vec::new();
+            search.actions(&world, &mut events);
+            let is_disturbed = chance.u8(..8) == 0;
+            events.retain(|event| matches!(event, Event::Disturb(_)) == is_disturbed);
+            if let Some(event) = chance.choice(events)
+                && let Some(next) = search.next_state(&world, event.clone())
+            {
+                world = next;
+                story.push(event);
+            }
+            if world.has_two_writers() {
+                return Some((seed, story));
+            }
+        }
+        None
+    });
+    found.inspect(|(seed, _)| println!("{broken:?}, {start:?}: story {seed}")).map(|(_, story)| story)
+}
+
 fn budget(disturbances: u8, claims: u8, waits: u8) -> Budget {
-    Budget { disturbances, claims, waits }
+    Budget { disturbances, claims, waits, rebuilds: u8::MAX }
 }
 
 #[test]
@@ -467,34 +631,63 @@ fn two_writers_never_answer_clients() {
         None => [budget(0, 2, 1), budget(1, 1, 1), budget(1, 2, 0)],
     };
     for budget in budgets {
-        assert_eq!(search(None, true, budget), None);
-        assert_eq!(search(None, false, budget), None);
+        assert_eq!(search(None, Start::Pair, budget), None);
+        assert_eq!(search(None, Start::Untimed, budget), None);
+    }
+}
+
+#[test]
+fn three_keepers_never_open_two_writers() {
+    let is_soak = std::env::var_os("BATON_SOAK").is_some();
+    for start in [Start::Three, Start::Joining] {
+        for budget in [budget(0, 1, 1), budget(1, 1, 0)] {
+            assert_eq!(search(None, start, Budget { rebuilds: is_soak.into(), ..budget }), None);
+        }
+        assert_eq!(wander(None, start, if is_soak { 1_000_000 } else { 10_000 }), None);
     }
 }
 
 #[test]
 fn each_rule_is_needed() {
     use Broken::*;
-    for (broken, is_timed, budget) in [
-        (LowerNumbersCount, true, budget(1, 1, 0)),
-        (HandoverDoesNotWait, true, budget(0, 1, 0)),
-        (TimerStartsWithTheAnswer, true, budget(1, 1, 1)),
-        (DeposedLeaderRenews, true, budget(1, 1, 1)),
-        (NewLeaderHasNotPromised, true, budget(1, 1, 1)),
-        (RestartedKeeperHasNotPromised, true, budget(1, 1, 1)),
-        (NoMargin, true, budget(0, 1, 1)),
-        (LeaderForgetsItsPromise, true, budget(0, 1, 1)),
-        (KeeperForgetsItsPromise, true, budget(0, 1, 1)),
-        (RevocationIsNotJournaled, true, budget(1, 1, 1)),
-        (TimedInTheLogFirst, false, budget(1, 1, 1)),
-        (JournalBeforeKernel, true, budget(1, 1, 0)),
-        (OpensWithoutFollowing, true, budget(0, 1, 0)),
-        (OpenAfterBoot, true, budget(1, 1, 0)),
-        (ServerStartsWithoutKeeper, true, budget(2, 1, 0)),
-        (RestoreIsTrusted, true, budget(1, 1, 1)),
-        (LostJournalKeepsItsId, true, budget(2, 1, 1)),
-        (ActivatesBeforeConfirmation, true, budget(1, 2, 0)),
+    use Start::*;
+    for (broken, start, budget) in [
+        (LowerNumbersCount, Pair, budget(1, 1, 0)),
+        (HandoverDoesNotWait, Pair, budget(0, 1, 0)),
+        (TimerStartsWithTheAnswer, Pair, budget(1, 1, 1)),
+        (DeposedLeaderRenews, Pair, budget(1, 1, 1)),
+        (NewLeaderHasNotPromised, Pair, budget(1, 1, 1)),
+        (RestartedKeeperHasNotPromised, Pair, budget(1, 1, 1)),
+        (NoMargin, Pair, budget(0, 1, 1)),
+        (LeaderForgetsItsPromise, Pair, budget(0, 1, 1)),
+        (KeeperForgetsItsPromise, Pair, budget(0, 1, 1)),
+        (RevocationIsNotJournaled, Pair, budget(1, 1, 1)),
+        (TimedInTheLogFirst, Untimed, budget(1, 1, 1)),
+        (JournalBeforeKernel, Pair, budget(1, 1, 0)),
+        (OpensWithoutFollowing, Pair, budget(0, 1, 0)),
+        (OpenAfterBoot, Pair, budget(1, 1, 0)),
+        (ServerStartsWithoutKeeper, Pair, budget(2, 1, 0)),
+        (RestoreIsTrusted, Pair, budget(1, 1, 1)),
+        (LostJournalKeepsItsId, Pair, budget(2, 1, 1)),
+        (ActivatesBeforeConfirmation, Pair, budget(1, 2, 0)),
+        (OneKeeperOpensAfterBoot, Joining, budget(1, 1, 0)),
+        (RestoreIgnoresOtherSides, Joining, budget(1, 1, 0)),
     ] {
-        assert!(search(Some(broken), is_timed, budget).is_some(), "{broken:?} does no harm");
+        assert!(search(Some(broken), start, budget).is_some(), "{broken:?} does no harm");
+    }
+}
+
+#[test]
+fn each_rule_for_three_keepers_is_needed() {
+    use Broken::*;
+    use Start::*;
+    for (broken, start) in [
+        (OneCandidateRenews, Three),
+        (AnswersOfOldRequestsCount, Three),
+        (OneKeeperCountsTwice, Three),
+        (NewCandidateCountsAtOnce, Joining),
+        (RestoreWaitsForTwo, Three),
+    ] {
+        assert!(wander(Some(broken), start, 1_000_000).is_some(), "{broken:?} does no harm");
     }
 }

@@ -2,10 +2,9 @@
 
 use baton_engine::State;
 use baton_engine::clients::{CanaryFailure, CanaryResult, Clients};
-use baton_engine::managed::Question;
 use baton_plan::canary::Canary;
 
-use crate::problems::{Finding, PATIENCE_MS};
+use crate::problems::{Finding, PATIENCE_MS, finding};
 
 /// The results for the sides that should serve.
 pub(crate) struct Results<'a> {
@@ -69,7 +68,7 @@ impl<'a> Results<'a> {
     /// One problem for each sender that fails. One that has never succeeded calls a person only if all fail.
     pub(crate) fn findings(&self, now_ms: u64) -> Vec<Finding> {
         let name = self.name;
-        let finding = |(CanaryResult { sender, side, .. }, failure): (&CanaryResult, &CanaryFailure)| {
+        let of_failure = |(CanaryResult { sender, side, .. }, failure): (&CanaryResult, &CanaryFailure)| {
             let has_worked = self.record.worked.contains_key(sender);
             let text = match has_worked {
                 true => format!("the canary of {name} in {sender} fails on {side}: {}", failure.message),
@@ -80,17 +79,14 @@ impl<'a> Results<'a> {
             };
             let needs_person =
                 (has_worked || !self.has_success()) && now_ms >= failure.since_ms + PATIENCE_MS;
-            Finding { question: Question { text, next: format!("baton service show {name}") }, needs_person }
+            finding(needs_person, text, format!("baton service show {name}"))
         };
         let relapses = self.record.keeps_relapsing(now_ms).then(|| {
             let text =
                 format!("{name} was down three times in two minutes, and came back by itself each time");
-            Finding {
-                question: Question { text, next: format!("baton service show {name}") },
-                needs_person: true,
-            }
+            finding(true, text, format!("baton service show {name}"))
         });
-        self.failures().map(finding).chain(relapses).collect()
+        self.failures().map(of_failure).chain(relapses).collect()
     }
 
     /// The problem of a canary that a region of `from` does not send.
@@ -98,9 +94,6 @@ impl<'a> Results<'a> {
         let has_agent = |region: &&String| state.agents.has_live_in(region);
         let absent = self.file?.from.iter().find(|region| !has_agent(region))?;
         let text = format!("{absent} has no agent that could send the canary of {}", self.name);
-        Some(Finding {
-            question: Question { text, next: "baton agent list".to_owned() },
-            needs_person: false,
-        })
+        Some(finding(false, text, "baton agent list"))
     }
 }

@@ -1,6 +1,6 @@
 //! The facts about one managed service, in the words of the table.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use baton_engine::clients::CanaryFailure;
 use baton_engine::managed::{Commits, EndedTask, Role, SideState, Task};
@@ -163,6 +163,11 @@ impl<'a> Facts<'a> {
         self.is(self.writer, Role::Primary).then(|| self.side(self.writer).status.as_ref()?.commits)?
     }
 
+    /// The copies for which commits wait, if `status` names them.
+    pub(crate) fn awaited(&self) -> Option<&'a BTreeSet<String>> {
+        self.commits().and_then(|_| self.side(self.writer).status.as_ref()?.awaits.as_ref())
+    }
+
     /// For how long the writer has not been known to serve.
     pub(crate) fn outage_ms(&self) -> u64 {
         let record = self.service.record;
@@ -265,7 +270,7 @@ impl<'a> Facts<'a> {
                 && self.service.obstacle(region).is_none()
                 && self.would_help(region)
         });
-        fit.min_by_key(|region| (self.has_just_failed(Job::Move, region), self.service.loss_ms(region)))
+        fit.min_by_key(|region| (self.has_just_failed(Job::Move, region), self.service.rank(region)))
     }
 
     /// A service that it needs, and that does not serve or is being moved.

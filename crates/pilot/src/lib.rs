@@ -56,9 +56,10 @@ pub fn decide_by(rows: &[Row], state: &State, name: &str, now: Stamp) -> Option<
     let findings = judged.findings();
     let question =
         findings.iter().find(|finding| finding.needs_person).map(|finding| finding.question.clone());
-    let mut problems = Vec::from_iter(
-        findings.into_iter().map(|finding| Problem::new(finding.question.text, finding.question.next)),
-    );
+    let mut problems = Vec::from_iter(findings.into_iter().map(|finding| Problem {
+        region: finding.region,
+        ..Problem::new(finding.question.text, finding.question.next)
+    }));
     if let Judged::Handwritten(_) = judged {
         problems.extend(state.service_status(name)?.problems);
     }

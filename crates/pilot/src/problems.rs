@@ -20,10 +20,23 @@ const MAX_REPETITIONS: usize = 6;
 pub(crate) struct Finding {
     pub(crate) question: Question,
     pub(crate) needs_person: bool,
+    /// The side, if it is about only one.
+    pub(crate) region: Option<String>,
 }
 
-fn finding(needs_person: bool, text: String, next: impl Into<String>) -> Finding {
-    Finding { question: Question { text, next: next.into() }, needs_person }
+pub(crate) fn finding(needs_person: bool, text: String, next: impl Into<String>) -> Finding {
+    Finding { question: Question { text, next: next.into() }, needs_person, region: None }
+}
+
+/// The findings about these sides.
+fn of_sides<'a>(
+    facts: &Facts<'_>,
+    regions: impl Iterator<Item = &'a str>,
+    find: fn(&Facts<'_>, &str) -> Option<Finding>,
+) -> Vec<Finding> {
+    regions
+        .filter_map(|region| Some(Finding { region: Some(region.to_owned()), ..find(facts, region)? }))
+        .collect()
 }
 
 /// The most urgent first.
@@ -34,7 +47,8 @@ pub(crate) fn find(facts: &Facts<'_>) -> Vec<Finding> {
         let is_replaced = heard.is_some_and(|(lease, side)| {
             lease.seen().keepers[side].is_some() && lease.keeper(side).is_none()
         });
-        finding(is_replaced, problem.what, problem.next)
+        let is_foreign = service.lease.is_some_and(|lease| lease.foreign_permit().is_some());
+        Finding { region: problem.region, ..finding(is_replaced || is_foreign, problem.what, problem.next) }
     });
     let mut all = Vec::new();
     if service.is_being_deleted() {
@@ -50,7 +64,7 @@ pub(crate) fn find(facts: &Facts<'_>) -> Vec<Finding> {
             format!("{operator} has paused {name}{reason}"),
             format!("baton service resume {name}"),
         ));
-        all.extend(facts.others().filter_map(|region| own_commits(facts, region)));
+        all.extend(of_sides(facts, facts.others(), own_commits));
         if facts.commits() == Some(Commits::Blocked) {
             let text = format!(
                 "the commits of {name} wait for a copy that is gone, and the pause keeps Baton from ending that"
@@ -63,18 +77,15 @@ pub(crate) fn find(facts: &Facts<'_>) -> Vec<Finding> {
             "Baton does nothing for {name} until it knows whether a coordinator was restored from an older copy"
         );
         all.push(finding(true, text, "baton cluster confirm-data current"));
+    } else if service.lease.is_some_and(|lease| lease.foreign_permit().is_some()) {
+        // Only the file can help, and the problem of the keepers says so.
     } else if facts.writer.is_empty() {
         all.push(no_writer(facts));
     } else {
         all.extend(outage(facts));
-        all.extend(facts.others().filter_map(|region| own_commits(facts, region)));
-        all.extend(facts.regions().filter_map(|region| failing_verb(facts, region)));
-        all.extend(
-            facts
-                .others()
-                .filter(|_| facts.serves() == Some(true))
-                .filter_map(|region| no_successor(facts, region)),
-        );
+        all.extend(of_sides(facts, facts.others(), own_commits));
+        all.extend(of_sides(facts, facts.regions(), failing_verb));
+        all.extend(of_sides(facts, facts.others().filter(|_| facts.serves() == Some(true)), no_successor));
         all.extend(while_serving(facts));
         if facts.serves() != Some(false) && !facts.fails_clients() {
             all.extend(facts.canary.findings(facts.now_ms));
@@ -227,7 +238,12 @@ fn delay(facts: &Facts<'_>) -> Option<Outlook> {
 /// Which side could take over, or why none can.
 fn takeover(facts: &Facts<'_>) -> Outlook {
     let (service, name, writer) = (&facts.service, facts.service.name, facts.writer);
-    match (facts.successor(), facts.others().next()) {
+    let has_data = |region: &str| facts.side(region).position().is_some() && facts.answers(region);
+    let others = facts.others().filter(|region| service.may_take_over(region));
+    match (
+        facts.successor(),
+        others.min_by_key(|region| (!has_data(region), !facts.answers(region), service.rank(region))),
+    ) {
         (Some(side), _) if facts.has_just_failed(Job::Move, side) => {
             outlook(last_failure(facts, Job::Move, side), show(facts))
         }
@@ -260,7 +276,6 @@ fn takeover(facts: &Facts<'_>) -> Outlook {
             show(facts),
         ),
         (None, Some(other)) if service.file.beside.is_none() => {
-            let has_data = |region: &str| facts.side(region).position().is_some() && facts.answers(region);
             let best = if has_lost_data(facts) && !has_data(other) { writer } else { other };
             // A person can accept the loss of a side that is stopped, because the move starts it.
             let obstacle = match service.obstacle(best) {
@@ -336,10 +351,14 @@ fn failing_verb(facts: &Facts<'_>, region: &str) -> Option<Finding> {
 
 fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Finding> {
     let (service, name) = (&facts.service, facts.service.name);
-    let is_timed = service.lease.is_some_and(|lease| lease.timer_ms().is_some());
     let (why, next) = match service.obstacle(region) {
         // The problems of keepers say more.
         Some(Obstacle::NoKeeper) => return None,
+        Some(Obstacle::Never) => {
+            let text = || format!("{region} does not follow {}", facts.writer);
+            return (facts.has_data() && !service.follows(region))
+                .then(|| finding(false, text(), show(facts)));
+        }
         Some(Obstacle::NoAgent) => {
             (service.describe(region, Obstacle::NoAgent), service.remedy(region, Obstacle::NoAgent))
         }
@@ -351,7 +370,7 @@ fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Finding> {
             (format!("{region} does not follow {}", facts.writer), show(facts))
         }
         Some(obstacle) => (service.describe(region, obstacle), show(facts)),
-        None if !is_timed => {
+        None if !service.is_witness(region) => {
             (format!("{} has not confirmed a lease that can run out", facts.writer), show(facts))
         }
         None => return None,

@@ -2,6 +2,8 @@
 //!
 //! A row returns `None` if it does not apply, and no orders if it waits.
 
+use std::collections::BTreeSet;
+
 use baton_engine::managed::{Commits, Order, Role, Standing, Task};
 use baton_lease::{Health as Ports, Progress};
 use baton_plan::managed::Job;
@@ -14,6 +16,8 @@ const RESTART_GRACE_MS: u64 = 500;
 const BOOT_GRACE_MS: u64 = 3000;
 /// A copy gets this time to connect to a writer that serves.
 const RECONNECT_MS: u64 = 8000;
+/// Commits stop waiting for a copy that has been away for this long, if another one follows.
+const AWAY_MS: u64 = 3000;
 /// A copy may need this long for its recovery.
 const RECOVERY_MS: u64 = 10 * MINUTE_MS;
 
@@ -34,8 +38,9 @@ enum Rule {
 }
 
 /// The table.
-pub const ROWS: [Row; 15] = [
+pub const ROWS: [Row; 16] = [
     Row { name: "find the first writer", rule: Rule::Service(find_writer) },
+    Row { name: "choose a better successor", rule: Rule::Service(change_successor) },
     Row { name: "wait for a move", rule: Rule::Service(await_move) },
     Row { name: "close a writer that has lost data", rule: Rule::Service(close_damaged_writer) },
     Row { name: "stay beside another service", rule: Rule::Service(stay_beside) },
@@ -78,7 +83,7 @@ pub(crate) fn orders(rows: &[Row], facts: &Facts<'_>) -> Vec<Order> {
     // A pause leaves only the closing of a second primary. `automation off` leaves all but runs.
     orders.retain(|order| match order {
         Order::Close(region) if region != facts.writer => true,
-        Order::Run(..) if facts.state.automations.off().is_some() => false,
+        _ if order.starts_run() && facts.state.automations.off().is_some() => false,
         _ => facts.service.record.pause.is_none(),
     });
     orders
@@ -108,20 +113,30 @@ fn find_writer(facts: &Facts<'_>) -> Orders {
             .and_then(|(lease, side)| lease.keeper(side))
             .is_none_or(|keeper| !keeper.has_permit())
     };
-    let found = match &primaries[..] {
-        _ if facts.has_data() && !facts.lacks_permit() => {
-            primaries.iter().copied().find(|region| facts.holds_permit(region))
-        }
-        _ if !facts.regions().all(is_known) => None,
-        [only] if facts.regions().all(is_new) => Some(*only),
-        _ if facts.has_data() => None,
-        _ => primaries
-            .first()
-            .copied()
-            .or(facts.beside())
-            .or(facts.regions().find(|region| service.has_agent(region))),
-    };
+    let found =
+        match &primaries[..] {
+            _ if facts.has_data() && !facts.lacks_permit() => {
+                primaries.iter().copied().find(|region| facts.holds_permit(region))
+            }
+            _ if !facts.regions().all(is_known) => None,
+            [only] if facts.regions().all(is_new) => Some(*only),
+            _ if facts.has_data() => None,
+            _ => primaries.first().copied().or(facts.beside()).or(facts
+                .regions()
+                .find(|region| service.has_agent(region) && service.may_take_over(region))),
+        };
     Some(Vec::from_iter(found.map(|region| Order::Adopt(region.into()))))
+}
+
+/// Positions are final only after the fence. The run waits a moment for this row.
+fn change_successor(facts: &Facts<'_>) -> Orders {
+    let task = facts
+        .moving()
+        .filter(|task| task.is_automatic && task.from == facts.writer && task.side != task.from)?;
+    let is_fenced = matches!(facts.ports(facts.writer), Ports::Closed | Ports::RunOut);
+    let is_measured = facts.service.role(&task.side).is_some() && !facts.holds_permit(&task.side);
+    let better = facts.successor().filter(|side| *side != task.side && *side != facts.writer)?;
+    when(is_fenced && is_measured, Order::Run(Job::Move, better.into()))
 }
 
 /// Only a planned move depends on the old writer, so only that one can be stuck there.
@@ -184,10 +199,14 @@ fn await_writer(facts: &Facts<'_>) -> Orders {
 /// The engine first records that the copy is no successor any more.
 fn commit_alone(facts: &Facts<'_>) -> Orders {
     if facts.is_sound() && facts.commits() == Some(Commits::Blocked) {
-        run(facts, Job::Synchronize, facts.writer)
+        synchronize(facts, BTreeSet::new())
     } else {
         None
     }
+}
+
+fn synchronize(facts: &Facts<'_>, copies: BTreeSet<String>) -> Orders {
+    Some(Vec::from_iter(facts.is_due(Job::Synchronize, facts.writer).then_some(Order::Await(copies))))
 }
 
 /// The run checks the loss again after the fence.
@@ -208,16 +227,35 @@ fn route(facts: &Facts<'_>) -> Orders {
     when(is_needed && facts.is_due(Job::Route, facts.writer), Order::Run(Job::Route, facts.writer.into()))
 }
 
+/// Commits wait for the copies that follow. One that is gone would keep a failover from proving that it loses nothing.
 fn commit_together(facts: &Facts<'_>) -> Orders {
-    let service = &facts.service;
-    let is_current = |region: &str| {
+    let (service, awaited) = (&facts.service, facts.awaited());
+    let is_fit = |region: &&str| {
+        let (side, writer) = (facts.side(region), facts.side(facts.writer));
+        if awaited.is_some_and(|awaited| awaited.contains(*region)) {
+            // The copy may have lost its connection only because the writer has died.
+            let since_ms = if service.role(region).is_some() {
+                side.since_ms
+            } else {
+                side.answered_ms.max(side.changed_ms)
+            };
+            return service.follows(region) || writer.asked_ms < since_ms + AWAY_MS;
+        }
         service.follows(region)
-            && facts.side(region).asked_ms > facts.side(facts.writer).changed_ms
+            && side.asked_ms > writer.changed_ms
             && service.loss_ms(region).is_some_and(|ms| ms <= 2 * service.file.interval_ms)
     };
-    let is_needed =
-        facts.is_sound() && facts.commits() == Some(Commits::Alone) && facts.others().any(is_current);
-    if is_needed { run(facts, Job::Synchronize, facts.writer) } else { None }
+    let fit = || {
+        facts
+            .others()
+            .filter(|region| service.may_take_over(region))
+            .filter(is_fit)
+            .map(str::to_owned)
+            .collect()
+    };
+    let copies: BTreeSet<String> = facts.is_sound().then(fit)?;
+    let is_needed = facts.commits()? == Commits::Alone || awaited.is_some_and(|awaited| *awaited != copies);
+    if is_needed && !copies.is_empty() { synchronize(facts, copies) } else { None }
 }
 
 fn close_primary(facts: &Facts<'_>, region: &str) -> Orders {
@@ -248,15 +286,13 @@ fn start_copy(facts: &Facts<'_>, region: &str) -> Orders {
         || facts.streak(Job::Start, region).len() >= 3;
     if !facts.is(region, Role::Stopped)
         || !was_copy
-        || facts.service.record.is_promoting()
+        || facts.service.record.is_promoting() && side.standing != Standing::Copy
         || is_broken && facts.is_sound()
     {
         return None;
     }
     // A start closes the copy with a new permit. Waiting could not end that one, if its holder is gone and never confirms it.
-    let is_timed = facts.holds_permit(facts.writer)
-        && facts.service.lease.is_some_and(|lease| lease.timer_ms().is_some());
-    match is_timed {
+    match facts.holds_permit(facts.writer) && facts.service.is_witness(region) {
         true if facts.ports(facts.writer) == Ports::RunOut => Some(vec![Order::Close(facts.writer.into())]),
         false if facts.age_ms(region) >= RESTART_GRACE_MS => run(facts, Job::Start, region),
         _ => Some(Vec::new()),
@@ -287,7 +323,12 @@ fn follow(facts: &Facts<'_>, region: &str) -> Orders {
     let has_waited = writer.asked_ms >= side.since_ms.max(writer.since_ms) + patience_ms;
     // Whatever keeps clients from the writer can keep the copy from it too, and that copy may have to take over.
     let is_successor = facts.fails_clients() && service.obstacle(region).is_none();
-    let is_allowed = (side.standing != Standing::Diverged || side.may_discard) && !is_successor;
+    // Of the copies that could take over, one at a time is changed.
+    let is_copy =
+        |region: &str| service.record.sides.get(region).is_some_and(|side| side.standing == Standing::Copy);
+    let is_next = is_copy(region)
+        && service.record.tasks.values().any(|task| task.job == Job::Follow && is_copy(&task.side));
+    let is_allowed = (side.standing != Standing::Diverged || side.may_discard) && !is_successor && !is_next;
     let is_needed =
         facts.has_data() && facts.is_sound() && !service.follows(region) && service.has_keeper(region);
     if is_needed && has_waited && is_allowed { run(facts, Job::Follow, region) } else { None }

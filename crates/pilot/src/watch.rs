@@ -47,8 +47,10 @@ pub fn can_take_over(state: &State, name: &str, region: &str, now: Stamp) -> Opt
     Some(
         service.record.pause.is_none()
             && service.has_agent(region)
+            && service.may_take_over(region)
             && side.standing == Standing::Copy
             && is_standby
-            && service.loss_ms(region).is_some_and(|ms| Some(ms) <= service.file.rpo_ms),
+            && (service.is_awaited(region)
+                || service.loss_ms(region).is_some_and(|ms| Some(ms) <= service.file.rpo_ms)),
     )
 }

@@ -24,7 +24,7 @@ pub(crate) enum Phase {
 pub(crate) struct Attempt {
     key: AttemptKey,
     pub(crate) verb: String,
-    environment: BTreeMap<String, String>,
+    pub(crate) environment: BTreeMap<String, String>,
     is_idempotent: bool,
     pub(crate) phase: Phase,
 }

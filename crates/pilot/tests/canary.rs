@@ -13,7 +13,7 @@ const FAILURE_MS: u64 = 3000;
 #[derive(Clone, Default)]
 pub(crate) struct Sender {
     /// The sides that it cannot reach.
-    pub(crate) is_cut: [bool; 2],
+    pub(crate) is_cut: [bool; REGIONS.len()],
     side: usize,
     succeeded_ms: Option<u64>,
     /// Since when its requests to `side` have failed, and whether they are refused.
@@ -27,7 +27,7 @@ impl World {
 
     pub(crate) fn send_canaries(&mut self) {
         let wanted = self.state.service("shop").expect("a service").1.wanted_sides();
-        let Some(side) = (0..2).find(|side| wanted.contains(&REGIONS[*side])) else { return };
+        let Some(side) = self.sides().find(|side| wanted.contains(&REGIONS[*side])) else { return };
         let samples = [0, 1].map(|sender| self.send_canary(sender, side));
         let news =
             baton_pilot::client_news(&self.state, "shop", (&samples, true), self.term_began_ms, self.now());

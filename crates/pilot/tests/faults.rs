@@ -18,8 +18,14 @@ const OLD_COMMITS: usize = 8;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum Fault {
     PowerOff(usize),
-    /// Both hosts go off, and this one returns.
+    /// All hosts go off, and this one returns.
     Blackout(usize),
+    /// All hosts but this one go off.
+    LoseOthers(usize),
+    /// Its copy stays a little behind.
+    SlowDown(usize),
+    /// A new file leaves the side out, until the repair.
+    Remove(usize),
     Reboot(usize),
     /// No message leaves or reaches the host, apart from those of its clients.
     Cut(usize),
@@ -59,11 +65,14 @@ pub(crate) enum Fault {
 }
 
 impl Fault {
-    pub(crate) fn all() -> impl Iterator<Item = Fault> {
+    pub(crate) fn all(setting: Setting) -> impl Iterator<Item = Fault> {
         use Fault::*;
         let of_side = [
             PowerOff,
             Blackout,
+            LoseOthers,
+            SlowDown,
+            Remove,
             Reboot,
             Cut,
             Crash,
@@ -84,7 +93,7 @@ impl Fault {
             Move,
             AcceptLoss,
         ];
-        of_side.into_iter().flat_map(|fault| [fault(0), fault(1)]).chain([
+        of_side.into_iter().flat_map(move |fault| (0..setting.sides()).map(fault)).chain([
             NewLeader,
             LoseQuorum,
             Restore,
@@ -92,6 +101,24 @@ impl Fault {
             Pause,
             ChangePassword,
         ])
+    }
+
+    /// Whether it has other effects among three sides than in a pair. All pairs of faults take minutes there.
+    pub(crate) fn concerns_sides(self) -> bool {
+        use Fault::*;
+        matches!(
+            self,
+            PowerOff(_)
+                | LoseOthers(_)
+                | Cut(0)
+                | KillKeeper(0)
+                | Crash(1)
+                | SlowDown(1)
+                | Remove(2)
+                | Repair(_)
+                | Move(2)
+                | Restore
+        )
     }
 }
 
@@ -107,8 +134,29 @@ impl World {
                 self.power_off(side);
                 self.repair(side);
             }
-            Blackout(side) if self.are_linked() => {
-                (0..2).for_each(|side| self.power_off(side));
+            LoseOthers(_) | SlowDown(_) | Remove(_) if self.hosts.len() == 2 => return false,
+            LoseOthers(side) if self.others(side).all(|other| !self.hosts[other].is_off) => {
+                self.others(side).for_each(|other| self.power_off(other))
+            }
+            SlowDown(side) if !self.hosts[side].is_slow => self.hosts[side].is_slow = true,
+            Remove(side) if self.has_quorum && self.members().count() > 2 => {
+                self.hosts[side].is_removed = true;
+                if !self.register_database() {
+                    return false;
+                }
+            }
+            // Nothing that a removed side does concerns Baton.
+            PromoteByHand(side)
+            | OlderDisk(side)
+            | OlderDiskAndRestart(side)
+            | Move(side)
+            | AcceptLoss(side)
+                if self.hosts[side].is_removed =>
+            {
+                return false;
+            }
+            Blackout(side) if self.sides().all(|other| self.are_linked([side, other])) => {
+                self.sides().for_each(|side| self.power_off(side));
                 self.wait(BOOT_MS);
                 self.repair(side);
             }
@@ -150,8 +198,8 @@ impl World {
             }
             PromoteByHand(side) if self.hosts[side].server.role(now_ms) == Role::Standby => {
                 let server = &mut self.hosts[side].server;
-                (server.is_primary, server.is_stray, server.has_source, server.lineage) =
-                    (true, true, false, Some(now_ms + 1));
+                (server.is_primary, server.is_stray, server.source, server.lineage) =
+                    (true, true, None, Some(now_ms + 1));
             }
             KillAgent(side) if !self.hosts[side].agent.is_dead => self.hosts[side].agent.is_dead = true,
             Stall(side) if !self.hosts[side].agent.attempts.is_empty() => {
@@ -230,8 +278,13 @@ impl World {
     }
 
     fn power_off(&mut self, side: usize) {
-        let attempts = self.hosts[1 - side].agent.attempts.iter_mut();
-        let copies = attempts.filter(|attempt| attempt.verb == "follow" && attempt.phase == Phase::Begun);
+        let address = format!("10.0.0.{side}");
+        let attempts = self.hosts.iter_mut().flat_map(|host| &mut host.agent.attempts);
+        let copies = attempts.filter(|attempt| {
+            attempt.verb == "follow"
+                && attempt.phase == Phase::Begun
+                && attempt.environment["BATON_PRIMARY_HOST"] == address
+        });
         copies.for_each(|attempt| attempt.phase = Phase::Hanging);
         let host = &mut self.hosts[side];
         host.server.stop();
@@ -249,16 +302,26 @@ impl World {
         if host.server.ready_ms == u64::MAX {
             host.server.ready_ms = 0;
         }
-        (host.is_blocked, self.senders[0].is_cut[side]) = (false, false);
+        (host.is_blocked, host.is_slow, self.senders[0].is_cut[side]) = (false, false, false);
         host.agent.boots += u64::from(host.is_off);
         host.agent.is_joined &= !host.agent.is_dead;
         (host.is_off, host.is_cut, host.server.hangs, host.agent.is_dead, host.agent.is_stalled) =
             Default::default();
     }
 
+    /// Applies the file with all sides, if Baton has another. A restore can bring that back by itself.
+    pub(crate) fn add_sides(&mut self) {
+        let before = self.hosts.clone();
+        self.hosts.iter_mut().for_each(|host| host.is_removed = false);
+        let sides = self.state.managed("shop", self.now()).expect("a service").file.sides.len();
+        if sides < self.hosts.len() && !self.register_database() {
+            self.hosts = before;
+        }
+    }
+
     pub(crate) fn end_faults(&mut self) {
         self.note(|| "ALL FAULTS END".into());
-        (0..2).for_each(|side| self.repair(side));
+        self.sides().for_each(|side| self.repair(side));
         self.refuses_canary = false;
         if !self.has_quorum {
             self.elect();

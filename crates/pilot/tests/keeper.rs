@@ -7,7 +7,7 @@ pub(crate) struct KeeperHost {
     id: KeeperId,
     pub(crate) core: Keeper,
     pub(crate) runs: bool,
-    gate: Gate,
+    pub(crate) gate: Gate,
     open_until_ms: u64,
 }
 

@@ -1,11 +1,13 @@
 //! The laws of safety, progress and intent, judged by what really happens to the servers.
 
+use std::cmp::Reverse;
+
 use baton_engine::Command;
 use baton_engine::managed::{Order, Role, Wish};
 
 use crate::faults::Fault;
 use crate::server::Commit;
-use crate::world::{REGIONS, Setting, TICK_MS, World};
+use crate::world::{REGIONS, Setting, TICK_MS, World, side_in};
 
 /// How long a server that somebody else has made a primary may take commits, while nothing else is wrong.
 const STRAY_MS: u64 = 3000;
@@ -30,6 +32,8 @@ pub(crate) enum Harm {
     RunDuringPause,
     /// A writer is replaced while it is starting.
     Impatience,
+    /// A failover passes over a healthy copy that has more data, or as much and an earlier place in the file.
+    LesserSuccessor,
     /// A move that nothing disturbs does not arrive.
     LostMove,
     /// One fault lasts, and clients cannot write.
@@ -103,7 +107,9 @@ impl World {
             };
             return self.require(!is_late, Harm::StrayWriter);
         }
-        self.require(!self.commits(1 - side) || self.hosts[1 - side].server.is_stray, Harm::TwoWriters);
+        let is_alone =
+            self.others(side).all(|other| !self.commits(other) || self.hosts[other].server.is_stray);
+        self.require(is_alone, Harm::TwoWriters);
         let log = &self.hosts[side].server.log;
         let is_lost = self.ledger.is_beyond_objective(log, self.rpo_ms());
         if self.ledger.owed.len() != log.len() || self.ledger.owed.last() != log.last() {
@@ -115,11 +121,13 @@ impl World {
 
     pub(crate) fn judge_verb(&mut self, side: usize, verb: &str) {
         let serves = |side: usize| self.accepts(side) && !self.hosts[side].server.is_stray;
-        let (serves, other_serves, server) = (serves(side), serves(1 - side), &self.hosts[side].server);
+        let (serves, other_serves, server) =
+            (serves(side), self.others(side).any(serves), &self.hosts[side].server);
         match verb {
             "promote" => {
                 self.require(!server.is_primary || server.is_stray, Harm::RepeatedPromotion);
                 self.require(!other_serves, Harm::TwoWriters);
+                self.require(self.best_copy().is_none_or(|best| best == side), Harm::LesserSuccessor);
                 self.require(
                     !matches!(self.only_fault(), Some((_, Fault::CrashAndRecover(_)))),
                     Harm::Impatience,
@@ -135,10 +143,24 @@ impl World {
         }
     }
 
-    /// Judges a side that has just become a copy.
-    pub(crate) fn judge_discard(&mut self, side: usize, had_late_commits: bool) {
+    /// The copy that must take over from the first primary, if no fault has struck the copies or Baton's view of them.
+    fn best_copy(&self) -> Option<usize> {
+        use Fault::*;
+        let is_plain = self
+            .story
+            .iter()
+            .all(|(_, fault)| matches!(fault, PowerOff(0) | Cut(0) | KillKeeper(0) | SlowDown(_)));
+        let best = self.others(0).min_by_key(|side| Reverse(self.hosts[*side].server.log.len()));
+        best.filter(|_| {
+            is_plain
+                && self.others(0).all(|side| !self.hosts[side].server.is_primary)
+                && self.hosts[0].server.is_primary
+        })
+    }
+
+    /// Judges a side that has just become a copy. `is_stray`: its source is.
+    pub(crate) fn judge_discard(&mut self, side: usize, had_late_commits: bool, is_stray: bool) {
         let is_lost = self.ledger.is_beyond_objective(&self.hosts[side].server.log, self.rpo_ms());
-        let is_stray = self.hosts[1 - side].server.is_stray;
         self.require(
             !had_late_commits && (!is_lost || is_stray) || self.ledger.has_consent,
             Harm::UnannouncedDiscard,
@@ -146,7 +168,7 @@ impl World {
     }
 
     pub(crate) fn judge_orders(&mut self, name: &str, orders: &[Order]) {
-        self.require(!(self.is_paused(name) && World::starts_run(orders)), Harm::RunDuringPause);
+        self.require(!(self.is_paused(name) && orders.iter().any(Order::starts_run)), Harm::RunDuringPause);
     }
 
     /// Judges a world in which nothing changes any more, although its faults last.
@@ -155,7 +177,9 @@ impl World {
             // Only a client could tell that a server hangs.
             Some((_, Fault::Hang(0))) if self.setting != Setting::WithCanary => {}
             Some((_, Fault::Move(side))) => self.require(self.whole() == Some(side), Harm::LostMove),
-            Some(_) => self.require((0..2).any(|side| self.commits(side)), Harm::Outage),
+            // A commit may have reached only the copy that is lost too.
+            Some((_, Fault::LoseOthers(1 | 2))) if self.setting.is_synchronous() => {}
+            Some(_) => self.require(self.sides().any(|side| self.commits(side)), Harm::Outage),
             None => self.require(!self.story.is_empty() || self.whole().is_some(), Harm::NoProgress),
         }
     }
@@ -168,7 +192,9 @@ impl World {
             let mut asked_ms = 0;
             for _ in 0..RECOVERY_MS / TICK_MS {
                 self.tick();
-                if self.whole().is_some() || self.ledger.harm.is_some() {
+                if self.members().count() < self.hosts.len() {
+                    self.add_sides();
+                } else if self.whole().is_some() || self.ledger.harm.is_some() {
                     return;
                 }
                 asked_ms = if self.question().is_some() { asked_ms + TICK_MS } else { 0 };
@@ -196,7 +222,7 @@ impl World {
         match Vec::from_iter(next.split(' '))[..] {
             [_, "service", "move", _, "--to", region, "--accept-loss"] if has_lost_data || has_stray => {
                 // The person has made this side the primary.
-                self.hosts[usize::from(region == "west")].server.is_stray = false;
+                self.hosts[side_in(region)].server.is_stray = false;
                 self.wish(Wish::AcceptLoss(region.into()));
             }
             [_, "service", "discard", _, region, ..] if has_stray || has_lost_data || is_restored => {
@@ -211,7 +237,7 @@ impl World {
                         server.role(self.now_ms) == Role::Primary,
                     )
                 };
-                let side = (0..2).max_by_key(has_data).expect("a side");
+                let side = self.members().max_by_key(has_data).expect("a side");
                 (self.ledger.has_accepted_loss, self.hosts[side].server.is_stray) = (true, false);
                 let (request, region) = (self.request(), REGIONS[side].into());
                 self.propose(Command::SetService {
@@ -222,12 +248,36 @@ impl World {
                     reason: "it has the data".into(),
                 });
             }
+            ["apply", ..] if is_restored => {
+                let permit = self
+                    .state
+                    .trusted_lease("shop")
+                    .and_then(|lease| lease.foreign_permit())
+                    .expect("a permit");
+                let sides = Vec::from_iter(permit.regions().map(|region| side_in(region)));
+                self.sides().for_each(|side| self.hosts[side].is_removed = !sides.contains(&side));
+                self.register_database();
+            }
             _ => self.require(false, Harm::NeedlessQuestion(next.to_owned())),
         }
     }
 }
 
 impl Setting {
-    pub(crate) const ALL: [Setting; 4] =
-        [Setting::Database, Setting::WithApplication, Setting::Synchronous, Setting::WithCanary];
+    pub(crate) const ALL: [Setting; 6] = [
+        Setting::Database,
+        Setting::WithApplication,
+        Setting::Synchronous,
+        Setting::WithCanary,
+        Setting::Three,
+        Setting::SynchronousThree,
+    ];
+
+    pub(crate) fn sides(self) -> usize {
+        if matches!(self, Setting::Three | Setting::SynchronousThree) { 3 } else { 2 }
+    }
+
+    pub(crate) fn is_synchronous(self) -> bool {
+        matches!(self, Setting::Synchronous | Setting::SynchronousThree)
+    }
 }

@@ -73,7 +73,8 @@ impl Search {
             repaired.judge_progress();
             self.note(&repaired, world.now_ms);
         }
-        for fault in Fault::all().filter(|_| faults_left > 0) {
+        let is_tried = |fault: &Fault| world.hosts.len() == 2 || is_soak() || fault.concerns_sides();
+        for fault in Fault::all(world.setting).filter(|fault| faults_left > 0 && is_tried(fault)) {
             let mut next = world.clone();
             if next.strike(fault) {
                 self.explore(next, faults_left - 1);
@@ -150,10 +151,30 @@ fn a_database_with_a_canary_keeps_all_laws() {
     search(Setting::WithCanary);
 }
 
+/// Three sides at each moment between two calls of `status`, so that either copy seems to have more data.
+fn phases(rows: &'static [Row]) -> impl Iterator<Item = World> {
+    (1..4).map(move |ticks| {
+        let mut world = World::new(Setting::Three, rows);
+        world.wait(ticks * TICK_MS);
+        world
+    })
+}
+
+#[test]
+fn three_sides_keep_all_laws() {
+    phases(&ROWS).for_each(|world| require_all_laws(Setting::Three, &Search::run(world, 1).found));
+    search(Setting::Three);
+}
+
+#[test]
+fn three_synchronous_sides_keep_all_laws() {
+    search(Setting::SynchronousThree);
+}
+
 #[test]
 fn long_random_stories_keep_all_laws() {
-    let faults = Vec::from_iter(Fault::all());
     for setting in Setting::ALL {
+        let faults = Vec::from_iter(Fault::all(setting));
         let (start, mut search) = (World::new(setting, &ROWS), Search::default());
         for seed in 0..if is_soak() { 10_000 } else { 300 } {
             let (mut world, mut chance) = (start.clone(), fastrand::Rng::with_seed(seed));
@@ -178,7 +199,11 @@ fn every_row_is_needed() {
         let others = Vec::from_iter(ROWS.into_iter().filter(|other| other.name != row.name)).leak();
         let mut paused = World::new(Setting::Database, others);
         paused.strike(Fault::Pause);
-        let mut worlds = Setting::ALL.into_iter().map(|setting| World::new(setting, others)).chain([paused]);
+        let mut worlds = Setting::ALL
+            .into_iter()
+            .map(|setting| World::new(setting, others))
+            .chain([paused])
+            .chain(phases(others));
         let found = worlds.find_map(|world| Search::run(world, 1).found.pop());
         found.inspect(|example| println!("without `{}`: {example:?}", row.name)).is_some()
     };

@@ -4,6 +4,9 @@ use std::collections::BTreeMap;
 
 use baton_engine::managed::Role;
 
+/// How many commits a slow copy lacks.
+const LAG: usize = 3;
+
 /// One acknowledged write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Commit {
@@ -21,11 +24,11 @@ pub(crate) struct Server {
     /// `None`: its disk is empty.
     pub(crate) lineage: Option<u64>,
     pub(crate) log: Vec<Commit>,
-    /// It is set up to connect to the other side.
-    pub(crate) has_source: bool,
+    /// The side to which it is set up to connect.
+    pub(crate) source: Option<usize>,
     pub(crate) streams: bool,
-    /// Its commits wait for a copy.
-    pub(crate) waits: bool,
+    /// Its commits wait for any one of these sides.
+    pub(crate) awaits: Vec<usize>,
     pub(crate) hangs: bool,
     /// It is starting until this time.
     pub(crate) ready_ms: u64,
@@ -34,12 +37,12 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    /// East begins as the primary, and west as its copy.
+    /// East begins as the primary, and the others as its copies.
     pub(crate) fn first(side: usize) -> Server {
         Server {
             runs: true,
             is_primary: side == 0,
-            has_source: side == 1,
+            source: (side != 0).then_some(0),
             lineage: Some(0),
             ..Server::default()
         }
@@ -59,11 +62,12 @@ impl Server {
     }
 
     /// Takes the commits of a primary whose history continues its own.
-    pub(crate) fn receive(&mut self, source: &Server) {
+    pub(crate) fn receive(&mut self, source: &Server, is_slow: bool) {
         let continues = self.log.last().is_none_or(|last| source.log.get(self.log.len() - 1) == Some(last));
-        self.streams = self.has_source && continues;
+        self.streams = continues;
         if self.streams {
-            self.log.extend(&source.log[self.log.len()..]);
+            let end = source.log.len().saturating_sub(if is_slow { LAG } else { 0 });
+            self.log.extend(source.log.get(self.log.len()..end).unwrap_or_default());
             self.lineage = source.lineage;
         }
     }

@@ -1,14 +1,15 @@
-//! Two hosts and their clients, around the real cores of the engine, the lease and the pilot.
+//! Two or three hosts and their clients, around the real cores of the engine, the lease and the pilot.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use baton_engine::command::Request;
-use baton_engine::managed::{Health, Order, Role, Status};
+use baton_engine::managed::{Health, Role, Status};
 use baton_engine::{Batch, Command, Stamp, State, invariants};
-use baton_lease::Leader;
+use baton_lease::{Answers, Leader};
 use baton_pilot::{Decision, Row};
 use baton_plan::managed::HAS_OWN_COMMITS;
 use baton_plan::stored::NEWEST;
@@ -20,10 +21,14 @@ use crate::keeper::KeeperHost;
 use crate::laws::{Harm, Ledger};
 use crate::server::{Commit, Server};
 
-pub(crate) const REGIONS: [&str; 2] = ["east", "west"];
+pub(crate) const REGIONS: [&str; 3] = ["east", "west", "far"];
 pub(crate) const TICK_MS: u64 = 500;
 /// Longer than the objective, so that a side can lack more.
 const HISTORY_MS: u64 = 45_000;
+
+pub(crate) fn side_in(region: &str) -> usize {
+    REGIONS.iter().position(|own| *own == region).expect("a region")
+}
 
 /// The services of a world.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -35,6 +40,8 @@ pub(crate) enum Setting {
     Synchronous,
     /// `Database` with a canary, and with the faults that only clients notice.
     WithCanary,
+    Three,
+    SynchronousThree,
 }
 
 #[derive(Clone)]
@@ -43,6 +50,10 @@ pub(crate) struct Host {
     pub(crate) is_cut: bool,
     /// A firewall lets only Baton's processes through.
     pub(crate) is_blocked: bool,
+    /// Its copy is always a little behind.
+    pub(crate) is_slow: bool,
+    /// The file of the service leaves it out.
+    pub(crate) is_removed: bool,
     pub(crate) server: Server,
     pub(crate) keeper: KeeperHost,
     pub(crate) agent: Agent,
@@ -61,7 +72,7 @@ pub(crate) struct World {
     pub(crate) term_began_ms: u64,
     index: u64,
     pub(crate) now_ms: u64,
-    pub(crate) hosts: [Host; 2],
+    pub(crate) hosts: Vec<Host>,
     /// The side to which the application's clients are sent.
     pub(crate) routed: Option<usize>,
     pub(crate) senders: [Sender; 2],
@@ -77,12 +88,14 @@ pub(crate) struct World {
 }
 
 impl World {
-    /// A pair that has served for a while, unless these rows cannot get it there.
+    /// A service that has served for a while, unless these rows cannot get it there.
     pub(crate) fn new(setting: Setting, rows: &'static [Row]) -> World {
-        let hosts = [0, 1].map(|side| Host {
+        let hosts = (0..setting.sides()).map(|side| Host {
             is_off: false,
             is_cut: false,
             is_blocked: false,
+            is_slow: false,
+            is_removed: false,
             server: Server::first(side),
             keeper: KeeperHost::new(REGIONS[side]),
             agent: Agent::default(),
@@ -99,7 +112,7 @@ impl World {
             term_began_ms: 0,
             index: 0,
             now_ms: 0,
-            hosts,
+            hosts: hosts.collect(),
             routed: None,
             senders: Default::default(),
             refuses_canary: false,
@@ -109,33 +122,45 @@ impl World {
             diary: None,
         };
         world.elect();
-        let verbs = "status: [status], start: [start], stop: [stop], promote: [promote], follow: [follow], prepare: [prepare]";
-        match setting {
-            Setting::Synchronous => world.register(
-                "shop",
-                "with: {port: 7000, synchronous: true}",
-                &format!("{verbs}, synchronize: [synchronize]"),
-            ),
-            Setting::WithCanary => {
-                world.register("shop", "with: {port: 7000}, canary: {command: [ask]}", verbs)
-            }
-            _ => world.register("shop", "with: {port: 7000}", verbs),
-        }
+        assert!(world.register_database());
         if setting == Setting::WithApplication {
-            world.register(
+            let is_registered = world.register(
                 "app",
                 "beside: shop",
                 "status: [status], start: [start-app], stop: [stop-app], route: [route]",
             );
+            assert!(is_registered);
+        }
+        // The third side is asked for its `status` at other times than the second.
+        if setting.sides() > 2 {
+            world.wait(HISTORY_MS / 2);
+            world.hosts[2].is_cut = true;
+            world.wait(5 * TICK_MS);
+            world.hosts[2].is_cut = false;
         }
         world.wait(HISTORY_MS);
         world.backup = Some(world.state.clone().into());
         world
     }
 
-    fn register(&mut self, name: &str, keys: &str, commands: &str) {
-        let sides =
-            "[{region: east, agent: east-1, host: 10.0.0.1}, {region: west, agent: west-1, host: 10.0.0.2}]";
+    pub(crate) fn register_database(&mut self) -> bool {
+        let verbs = "status: [status], start: [start], stop: [stop], promote: [promote], follow: [follow], prepare: [prepare]";
+        match self.setting {
+            setting if setting.is_synchronous() => self.register(
+                "shop",
+                "with: {port: 7000, synchronous: true}",
+                &format!("{verbs}, synchronize: [synchronize]"),
+            ),
+            Setting::WithCanary => {
+                self.register("shop", "with: {port: 7000}, canary: {command: [ask]}", verbs)
+            }
+            _ => self.register("shop", "with: {port: 7000}", verbs),
+        }
+    }
+
+    fn register(&mut self, name: &str, keys: &str, commands: &str) -> bool {
+        let side = |side: usize| format!("{{region: {0}, agent: {0}-1, host: 10.0.0.{side}}}", REGIONS[side]);
+        let sides = format!("[{}]", Vec::from_iter(self.members().map(side)).join(", "));
         let spec = format!("{{sides: {sides}, failover: automatic, {keys}, commands: {{{commands}}}}}");
         let source =
             format!("{{apiVersion: baton/v1, kind: Service, metadata: {{name: {name}}}, spec: {spec}}}");
@@ -143,7 +168,20 @@ impl World {
         let automation = checked
             .unwrap_or_else(|problems| panic!("{}", baton_plan::problem::render(&source, name, &problems)));
         let request = self.request();
-        assert!(self.propose(Command::RegisterAutomation { request, automation: automation.into(), source }));
+        self.propose(Command::RegisterAutomation { request, automation: automation.into(), source })
+    }
+
+    pub(crate) fn sides(&self) -> Range<usize> {
+        0..self.hosts.len()
+    }
+
+    pub(crate) fn others(&self, side: usize) -> impl Iterator<Item = usize> + use<> {
+        self.sides().filter(move |other| *other != side)
+    }
+
+    /// The sides in the file.
+    pub(crate) fn members(&self) -> impl Iterator<Item = usize> {
+        self.sides().filter(|side| !self.hosts[*side].is_removed)
     }
 
     pub(crate) fn request(&self) -> Request {
@@ -191,8 +229,19 @@ impl World {
         self.has_quorum && !self.hosts[side].is_off && !self.hosts[side].is_cut
     }
 
-    pub(crate) fn are_linked(&self) -> bool {
-        self.hosts.iter().all(|host| !host.is_off && !host.is_cut)
+    pub(crate) fn are_linked(&self, sides: [usize; 2]) -> bool {
+        sides.into_iter().all(|side| !self.hosts[side].is_off && !self.hosts[side].is_cut)
+    }
+
+    fn streams_from(&self, side: usize, source: usize) -> bool {
+        self.hosts[side].server.streams && self.hosts[side].server.source == Some(source)
+    }
+
+    /// The first copy that confirms the commits of a side.
+    fn confirming(&self, side: usize) -> Option<usize> {
+        let copies =
+            self.hosts[side].server.awaits.iter().copied().filter(|copy| self.streams_from(*copy, side));
+        copies.min_by_key(|copy| self.hosts[*copy].is_slow)
     }
 
     /// Whether a client that reaches a side finds a primary there.
@@ -205,7 +254,7 @@ impl World {
     }
 
     pub(crate) fn commits(&self, side: usize) -> bool {
-        self.accepts(side) && (!self.hosts[side].server.waits || self.hosts[1 - side].server.streams)
+        self.accepts(side) && (self.hosts[side].server.awaits.is_empty() || self.confirming(side).is_some())
     }
 
     pub(crate) fn wait(&mut self, ms: u64) {
@@ -215,7 +264,7 @@ impl World {
     pub(crate) fn tick(&mut self) {
         self.now_ms += TICK_MS;
         self.serve_clients();
-        for side in 0..2 {
+        for side in self.sides() {
             self.renew(side);
             self.run_agent(side);
         }
@@ -227,25 +276,29 @@ impl World {
         }
     }
 
-    fn replicate(&mut self, side: usize) {
-        let is_connected = self.are_linked() && self.accepts(1 - side);
-        let [copy, source] = self.hosts.get_disjoint_mut([side, 1 - side]).expect("two sides");
-        copy.server.streams = false;
-        if is_connected && copy.server.role(self.now_ms) == Role::Standby && !copy.server.hangs {
-            copy.server.receive(&source.server);
+    fn replicate(&mut self, side: usize, is_slow: bool) {
+        self.hosts[side].server.streams = false;
+        let source = self.hosts[side].server.source;
+        let Some(source) = source.filter(|source| self.are_linked([side, *source]) && self.accepts(*source))
+        else {
+            return;
+        };
+        let [copy, source] = self.hosts.get_disjoint_mut([side, source]).expect("two sides");
+        if copy.server.role(self.now_ms) == Role::Standby && !copy.server.hangs {
+            copy.server.receive(&source.server, is_slow);
         }
     }
 
     /// Clients reach every host. A copy gets a commit one tick later, unless the commit waits for it.
     fn serve_clients(&mut self) {
-        (0..2).for_each(|side| self.replicate(side));
-        for side in 0..2 {
+        self.sides().for_each(|side| self.replicate(side, self.hosts[side].is_slow));
+        for side in self.sides() {
             if self.commits(side) {
                 let commit = Commit { at_ms: self.now_ms, side, is_stray: self.hosts[side].server.is_stray };
                 self.judge_commit(commit);
                 self.hosts[side].server.log.push(commit);
-                if self.hosts[side].server.waits {
-                    self.replicate(1 - side);
+                if let Some(copy) = self.confirming(side) {
+                    self.replicate(copy, false);
                 }
             }
         }
@@ -257,21 +310,29 @@ impl World {
             return;
         }
         let (report, timer_ms) = (keeper.request(server.runs, now_ms), keeper.core.timer_ms());
-        let asks_peer = self.are_linked() && self.hosts[1 - side].keeper.runs && keeper.core.peer().is_some();
-        let of_peer =
-            asks_peer.then(|| self.hosts[1 - side].keeper.core.answer(&report.status, now_ms)).flatten();
+        let (asked, mut answers) =
+            (Vec::from_iter(keeper.core.peers().map(|peer| side_in(&peer.region))), Answers::default());
+        for peer in asked {
+            if self.are_linked([side, peer])
+                && self.hosts[peer].keeper.runs
+                && let Some(permit) = self.hosts[peer].keeper.core.answer(&report, now_ms)
+                && let keeper = &mut self.hosts[side].keeper
+                && keeper.core.count(&mut answers, REGIONS[peer], &permit, keeper.gate)
+            {
+                keeper.obey(permit, timer_ms, now_ms);
+            }
+        }
         let lease = self.state.trusted_lease("shop").filter(|_| self.reaches_leader(side));
-        let of_leader = lease.and_then(|lease| self.leader.answer(lease, report, now_ms));
-        of_peer
-            .into_iter()
-            .chain(of_leader)
-            .for_each(|permit| self.hosts[side].keeper.obey(permit, timer_ms, now_ms));
+        if let Some(permit) = lease.and_then(|lease| self.leader.answer(lease, report, now_ms)) {
+            self.hosts[side].keeper.obey(permit, timer_ms, now_ms);
+        }
     }
 
     fn lead(&mut self) {
         if let Some(lease) = self.state.trusted_lease("shop") {
             let is_fit = |side: usize| {
-                baton_pilot::can_take_over(&self.state, "shop", REGIONS[side], self.now()) == Some(true)
+                baton_pilot::can_take_over(&self.state, "shop", &lease.regions()[side], self.now())
+                    == Some(true)
             };
             let (seen, closed_for_ms) = self.leader.observe(lease, is_fit, self.now_ms);
             if seen != *lease.seen() {
@@ -288,7 +349,7 @@ impl World {
         self.decisions.clear();
         for name in self.services() {
             let due = baton_pilot::due_sides(&self.state, name, self.now());
-            Vec::from_iter((0..2).filter(|side| due.contains(&REGIONS[*side])))
+            Vec::from_iter(self.sides().filter(|side| due.contains(&REGIONS[*side])))
                 .into_iter()
                 .for_each(|side| self.ask_status(name, side));
             let decision =
@@ -318,9 +379,11 @@ impl World {
             return;
         }
         let mut outputs = server.status(self.now_ms, self.setting != Setting::WithApplication);
-        if self.setting == Setting::Synchronous && server.role(self.now_ms) == Role::Primary {
-            let waiting = if self.hosts[1 - side].server.streams { "synchronous" } else { "blocked" };
-            outputs.insert("commits".into(), if server.waits { waiting } else { "alone" }.into());
+        if self.setting.is_synchronous() && server.role(self.now_ms) == Role::Primary {
+            let waiting = if self.confirming(side).is_some() { "synchronous" } else { "blocked" };
+            outputs.insert("commits".into(), if server.awaits.is_empty() { "alone" } else { waiting }.into());
+            let awaited = server.awaits.iter().map(|copy| REGIONS[*copy]).filter(|_| self.hosts.len() > 2);
+            outputs.insert("awaits".into(), Vec::from_iter(awaited).join(","));
         }
         let answer = match name {
             "app" => Status::parse(
@@ -352,10 +415,12 @@ impl World {
         self.note(|| format!("{verb} acts in {}", REGIONS[side]));
         self.judge_verb(side, verb);
         if verb == "stop" {
-            self.replicate(1 - side);
+            self.others(side).for_each(|copy| self.replicate(copy, false));
         }
-        let (now_ms, has_source) = (self.now_ms, self.are_linked() && self.accepts(1 - side));
-        let [host, other] = self.hosts.get_disjoint_mut([side, 1 - side]).expect("two sides");
+        let primary = self.sides().find(|own| has("BATON_PRIMARY_HOST", &format!("10.0.0.{own}")));
+        let primary = primary.filter(|primary| self.are_linked([side, *primary]) && self.accepts(*primary));
+        let source = primary.filter(|_| verb == "follow").map(|primary| self.hosts[primary].server.clone());
+        let (now_ms, host) = (self.now_ms, &mut self.hosts[side]);
         let server = &mut host.server;
         match verb {
             "start-app" | "stop-app" => host.has_application = verb == "start-app",
@@ -364,13 +429,16 @@ impl World {
             _ if server.hangs => return Err(1),
             "start" if server.lineage.is_some() => server.runs = true,
             "prepare" if server.runs => {}
-            "synchronize" if server.runs => server.waits = has("BATON_COMMITS", "synchronous"),
-            "promote" if server.role(now_ms) == Role::Standby => {
-                (server.is_primary, server.has_source, server.streams, server.lineage) =
-                    (true, false, false, Some(now_ms));
+            "synchronize" if server.runs => {
+                server.awaits = environment["BATON_COPIES"].split_terminator(',').map(side_in).collect();
+                server.awaits.sort_unstable();
             }
-            "follow" if has_source => {
-                let (source, discards_all) = (&other.server, has("BATON_DISCARD", "all"));
+            "promote" if server.role(now_ms) == Role::Standby => {
+                (server.is_primary, server.source, server.streams, server.lineage) =
+                    (true, None, false, Some(now_ms));
+            }
+            "follow" if let Some(source) = source => {
+                let discards_all = has("BATON_DISCARD", "all");
                 let is_late = |(index, commit): (usize, &Commit)| {
                     commit.is_stray && source.log.get(index) != Some(commit)
                 };
@@ -380,13 +448,13 @@ impl World {
                 }
                 *server = Server {
                     runs: true,
-                    has_source: true,
+                    source: primary,
                     streams: true,
                     lineage: source.lineage,
                     log: source.log.clone(),
                     ..Server::default()
                 };
-                self.judge_discard(side, has_late_commits);
+                self.judge_discard(side, has_late_commits, source.is_stray);
             }
             _ => return Err(1),
         }
@@ -395,16 +463,19 @@ impl World {
 
     /// The side that serves, if everything is as it should be.
     pub(crate) fn whole(&self) -> Option<usize> {
-        let side = (0..2).find(|side| self.commits(*side))?;
-        let (own, other) = (&self.hosts[side], &self.hosts[1 - side]);
+        let side = self.sides().find(|side| self.commits(*side))?;
+        let (own, copies) = (&self.hosts[side], Vec::from_iter(self.members().filter(|copy| *copy != side)));
         let is_idle = |name: &&str| {
             self.state.managed(name, self.now()).is_some_and(|service| service.record.tasks.is_empty())
         };
-        let is_whole = other.server.streams
-            && other.keeper.is_open(self.now_ms)
-            && own.server.waits == (self.setting == Setting::Synchronous)
+        let is_whole = copies
+            .iter()
+            .all(|copy| self.streams_from(*copy, side) && self.hosts[*copy].keeper.is_open(self.now_ms))
+            && own.server.awaits == if self.setting.is_synchronous() { &copies[..] } else { &[] }
             && (self.setting != Setting::WithApplication
-                || own.has_application && !other.has_application && self.routed == Some(side))
+                || own.has_application
+                    && !self.hosts[copies[0]].has_application
+                    && self.routed == Some(side))
             && self.services().iter().all(is_idle)
             && self
                 .decisions
@@ -426,7 +497,19 @@ impl World {
         let clients = self.state.service("shop").expect("a service").1.clients();
         (self.refuses_canary, self.senders.each_ref().map(|sender| sender.is_cut), &clients.worked)
             .hash(hasher);
-        for Host { is_off, is_cut, is_blocked, server, keeper, agent, has_application } in &self.hosts {
+        for Host {
+            is_off,
+            is_cut,
+            is_blocked,
+            is_slow,
+            is_removed,
+            server,
+            keeper,
+            agent,
+            has_application,
+        } in &self.hosts
+        {
+            (is_slow, is_removed).hash(hasher);
             (
                 is_off,
                 is_cut,
@@ -442,7 +525,7 @@ impl World {
                 server.role(self.now_ms),
                 server.is_primary,
                 server.streams,
-                server.waits,
+                &server.awaits,
                 server.hangs,
                 server.is_stray,
             )
@@ -455,7 +538,7 @@ impl World {
             let (record, permit) = (service.record, service.lease.and_then(|lease| lease.permit()));
             (&record.writer, record.is_promoting(), record.pause.is_some(), record.is_asking).hash(hasher);
             (
-                permit.map(|permit| (permit.holder, permit.grant, permit.is_followed)),
+                permit.map(|permit| (permit.holder, permit.grant, permit.followers, permit.candidates)),
                 service.lease.map(|lease| lease.seen().promises),
             )
                 .hash(hasher);
@@ -471,11 +554,6 @@ impl World {
     }
 
     pub(crate) fn rpo_ms(&self) -> u64 {
-        if self.setting == Setting::Synchronous { 0 } else { 30_000 }
-    }
-
-    /// Whether the pilot's orders start a run.
-    pub(crate) fn starts_run(orders: &[Order]) -> bool {
-        orders.iter().any(|order| matches!(order, Order::Run(..)))
+        if self.setting.is_synchronous() { 0 } else { 30_000 }
     }
 }

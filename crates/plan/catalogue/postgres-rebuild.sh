@@ -13,6 +13,7 @@ kept=$beside.baton-rebuild saved=$beside.baton-log/$BATON_RUN
 to_discard='cancel this run, and start the rebuild yourself' to_delete='start a new run with --param delete=first' has_commits=1
 # The driver of a managed service runs this script too.
 [ -z "${BATON_SERVICE-}" ] || to_discard="run: baton service discard $BATON_SERVICE $BATON_REGION" to_delete='give the service with: {delete: first}' has_commits=77
+own_slot=baton_$(echo "${BATON_REGION-}" | tr - _) is_named=${is_named-false}
 
 ask() { run_sql "$primary" "$@"; }
 fail() { echo "$1" >&2; exit "${2-1}"; }
@@ -33,7 +34,17 @@ compare_histories() {
   if [ "$state" = "shut down" ] && [ "$checkpoint" -lt "$fork" ]; then first=$fork; fi
   # Two promotions can choose the same timeline, and a primary that has lost data keeps its own.
   [ "${BATON_DISCARD-}" != all ] && { [ ! -f "$data/$history" ] || [ "$(cat "$data/$history")" = "$forks" ]; } || return 0
-  case $state/$own_timeline in *recovery/"$timeline") first=$(log_files | awk '{ print $1 }' | sort -n | tail -n 1) ;; esac
+  case $state in *recovery) ;; *) return 0 ;; esac
+  # A copy of an earlier primary can follow if it has received nothing that this one lacks.
+  [ "$own_timeline" = "$timeline" ] || { end=$(end_of_log); [ -n "$end" ] && [ "$end" -le "$fork" ] && shares_history; } || return 0
+  first=$(log_files | awk '{ print $1 }' | sort -n | tail -n 1)
+}
+
+# Whether the newest timeline of this server is one that the primary has had.
+shares_history() {
+  own=$(printf 'pg_wal/%08X.history' "$own_timeline")
+  [ -z "$(find "$data/pg_wal/" -name '????????.history' | awk -v own="${own##*/}" -F/ '$NF > own')" ] || [ -f "$data/$history" ] || return
+  [ "$own_timeline" = 1 ] || [ "$(cat "$data/$own")" = "$(ask "SELECT pg_read_file(:'a', 0, 1000000, true)" "$own")" ]
 }
 
 primary_has_log() {
@@ -62,7 +73,7 @@ drop_slots() {
   unused=$(ask 'SHOW primary_slot_name; SELECT slot_name FROM pg_replication_slots WHERE active')
   for slot in "$data"/pg_replslot/*; do
     [ -f "$slot/state" ] || continue
-    ! echo "$unused" | grep -qxF "${slot##*/}" && [ "$(od -An -tu4 -j80 -N4 "$slot/state")" -eq 0 ] || { as rm -r "$slot"; echo "dropped the slot ${slot##*/}"; }
+    ! echo "${slot##*/}" | grep -q ^baton_ && ! echo "$unused" | grep -qxF "${slot##*/}" && [ "$(od -An -tu4 -j80 -N4 "$slot/state")" -eq 0 ] || { as rm -r "$slot"; echo "dropped the slot ${slot##*/}"; }
   done
 }
 
@@ -213,13 +224,13 @@ configure() {
   }
   # A copy onto an empty disk has the primary's settings.
   [ -z "${BATON_SERVICE-}" ] || [ "$(own_setting port)" = "$BATON_PORT" ] || set_own port "$BATON_PORT"
-  name=$(choose_name)
+  if [ "$is_named" = true ]; then name=$own_slot; set_own primary_slot_name "$own_slot"; else name=$(choose_name); fi
   set_own primary_conninfo "$login$(conninfo_pair application_name "$name")"
   server_limits "$primary" | while read -r limit value; do
     [ "$(own_setting "$limit")" -ge "$value" ] || { set_own "$limit" "$value"; echo "raised $limit to the primary's $value"; }
   done
   slot=$(own_setting primary_slot_name)
-  if [ -z "$slot" ] && [ -n "$(ask 'SHOW primary_slot_name')" ]; then slot=baton_$(echo "$BATON_REGION" | tr - _); set_own primary_slot_name "$slot"; fi
+  if [ -z "$slot" ] && [ -n "$(ask 'SHOW primary_slot_name')" ]; then slot=$own_slot; set_own primary_slot_name "$slot"; fi
   [ -z "$slot" ] || ask "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = :'a' AND restart_lsn IS NULL AND NOT active;
     SELECT pg_create_physical_replication_slot(:'a', true) WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = :'a')" "$slot" >/dev/null
 }
@@ -229,8 +240,9 @@ clear_targets() { as sed -i --follow-symlinks '/^recovery_target[a-z_]* *=/d' "$
 follows_already() {
   server_runs && server_processes | grep -q 'walreceiver.*streaming' || return
   name=$(own_name walreceiver) position=$(ask 'SELECT pg_current_wal_flush_lsn()')
+  [ "$is_named" = false ] || [ "$name $(own_setting primary_slot_name) $(conninfo_value "$(own_setting primary_conninfo)" host)" = "$own_slot $own_slot $host" ] || return
   for _ in $(seq 20); do
-    [ "$(ask "SELECT bool_and(replay_lsn >= :'b') AND ($awaited = '' OR EXISTS (SELECT FROM pg_stat_replication WHERE sync_state <> 'async'))
+    [ "$(ask "SELECT bool_and(replay_lsn >= :'b') AND ($is_named OR $awaited = '' OR EXISTS (SELECT FROM pg_stat_replication WHERE sync_state <> 'async'))
       FROM pg_stat_replication WHERE application_name = :'a'" "$name" "$position")" != t ] || return 0
     sleep 0.1
   done
@@ -309,6 +321,8 @@ system=$(run_sql "$primary replication=true" IDENTIFY_SYSTEM) || refuse "$host:$
 [ "$(ask "SELECT pg_read_file('postmaster.pid')")" != "$(cat "$data/postmaster.pid" 2>/dev/null)" ] || refuse "$data is the primary itself"
 segment=${facts%|*} major=${facts#*|} timeline=$(echo "$system" | cut -d'|' -f2) how=copy
 awaited="coalesce(nullif(current_setting('synchronous_standby_names'), ''), current_setting('baton.synchronous_standby_names', true), '')"
+# A service that has had more sides goes on waiting for copies by these names.
+[ -z "${BATON_SERVICE-}" ] || case $(ask "SELECT $awaited") in *baton_*) is_named=true ;; esac
 require_visible_server
 find_server
 if [ -d "$kept" ]; then require_own "$kept"
@@ -326,7 +340,7 @@ if [ -n "$how" ]; then
   await_streaming "$since"
 fi
 as rm -rf "$data"/baton.old.* "$data"/pg_wal/baton.old.* "$data"/pg_tblspc/*/baton.old.*
-wait_for_standbys_again
+[ "$is_named" = true ] || wait_for_standbys_again
 [ ! -d "$saved/discarded" ] || echo "the log of the discarded writes is in $saved/discarded; pg_waldump reads it"
 [ ! -d "$saved/unarchived" ] || echo "warning: the archive lacks the log in $saved/unarchived; archive it" >&2
 output "how=${how:-follow}" "saved=$([ ! -d "$saved" ] || echo "$saved")" "unarchived=$(find "$saved/unarchived" -type f 2>/dev/null | wc -l)"

@@ -182,6 +182,21 @@ log_files() {
   done
 }
 
+# The end of the last whole record in the newest file of the log. pg_waldump names the place at which it cannot go on.
+end_of_log() {
+  [ -x "$bin/pg_waldump" ] || return 0
+  segment=$(control 'Bytes per WAL segment')
+  log_files | sort -k2,2 | tail -n 1 | while read -r start name; do
+    said=$(as env LC_ALL=C "$bin/pg_waldump" -r Gin "$data/pg_wal/$name" 2>&1 >/dev/null | tail -n 1)
+    found=$(echo "$said" | sed -En 's,.* (at|after) ([0-9A-F]+/[0-9A-F]+).*,\2,p')
+    case $said in
+      '') echo $((start + segment)) ;;
+      *' offset '*) offset=$(echo "$said" | sed -E 's/.* offset ([0-9]+).*/\1/'); echo $((start + offset)) ;;
+      *) if [ -n "$found" ]; then lsn_bytes "$found"; else echo "$start"; fi ;;
+    esac
+  done
+}
+
 # Describes the first limit on standard input that the standby does not reach.
 low_limit() {
   LIMITS=$limits awk '
@@ -307,6 +322,13 @@ hold_log() {
 }
 
 release_log() { as sed -i --follow-symlinks "/^wal_keep_size = '1000TB'\$/d; /^\$/d" "$data/postgresql.auto.conf" || :; }
+
+# Lets commits on `$primary` wait for the standbys $1, and keeps $2 for later. ALTER SYSTEM accepts only a setting that the session knows.
+set_names() {
+  run_sql "$primary" "SET baton.synchronous_standby_names = ''; ALTER SYSTEM SET baton.synchronous_standby_names = :'b';
+    ALTER SYSTEM SET synchronous_standby_names = :'a'; SELECT pg_reload_conf()" "$1" "$2" >/dev/null || return
+  while shown=$(run_sql "$primary" 'SHOW synchronous_standby_names') || return; [ "$shown" != "$1" ]; do sleep 0.05; done
+}
 
 # For how many standbys a commit waits, with $1 in `synchronous_standby_names`.
 standbys_needed() { printf '%s\n' "$1" | sed -E 's/^ *(any|first)? *([0-9]+) *\(.*/\2/I; t; s/^ *$/0/; t; s/.*/1/'; }

@@ -5,6 +5,12 @@ find_server
 limits=$(server_limits "$(conninfo "$host" "$port")") || limits=''
 low=$(as env LC_ALL=C "$bin/pg_controldata" "$data" | sed -n 's/_xact/_transaction/; s/ setting://p' | low_limit)
 [ -z "$low" ] || refuse "$low"
+# No copy follows this server yet. The slots keep the log that the copies need, because the promotion makes a checkpoint.
+primary=$(conninfo "$host" "$port")
+names=$(run_sql "$primary" "SELECT current_setting('synchronous_standby_names') FROM (SELECT count(pg_create_physical_replication_slot(name, true))
+  FROM unnest(string_to_array(:'a', ',')) side, format('baton_%s', translate(side, '-', '_')) name
+  WHERE $is_named AND side <> :'b' AND name NOT IN (SELECT slot_name::text FROM pg_replication_slots)) made WHERE count >= 0" "$BATON_SIDES" "$BATON_REGION") || names=''
+[ -z "$names" ] || [ "$BATON_PARAM_COMMIT_ALONE" = false ] || set_names '' "$names" || :
 as "$bin/pg_ctl" promote -W -D "$data" >/dev/null
 tries=0
 while [ -e "$data/standby.signal" ] || [ "$(control 'Database cluster state')" != "in production" ]; do

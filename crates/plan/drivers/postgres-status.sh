@@ -11,21 +11,6 @@ find_lineage() {
   lineage=$1/$((0x${timeline%.history}))-${fork%/*}-${fork#*/}
 }
 
-# The end of the last whole record in the newest file of the log. pg_waldump names the place at which it cannot go on.
-end_of_log() {
-  [ -x "$bin/pg_waldump" ] || return 0
-  segment=$(control 'Bytes per WAL segment')
-  log_files | sort -k2,2 | tail -n 1 | while read -r start name; do
-    said=$(as env LC_ALL=C "$bin/pg_waldump" -r Gin "$data/pg_wal/$name" 2>&1 >/dev/null | tail -n 1)
-    found=$(echo "$said" | sed -En 's,.* (at|after) ([0-9A-F]+/[0-9A-F]+).*,\2,p')
-    case $said in
-      '') echo $((start + segment)) ;;
-      *' offset '*) offset=$(echo "$said" | sed -E 's/.* offset ([0-9]+).*/\1/'); echo $((start + offset)) ;;
-      *) if [ -n "$found" ]; then lsn_bytes "$found"; else echo "$start"; fi ;;
-    esac
-  done
-}
-
 # With a wrong `data`, a server that runs would count as stopped.
 require_silent_port() {
   "$bin/pg_isready" -q -t 1 -h "$host" -p "$port" -U "$user" || [ $? = 1 ] || return 0
@@ -60,20 +45,29 @@ esac
 [ ! -e "$data/promote" ] || { output role=starting; exit; }
 
 # Planning the views of statistics costs more than all the rest.
-sql="SELECT current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS waits,
+# A slot of a side that has left or stays away would fill the disk, and no other command runs meanwhile.
+sql="SELECT count(pg_drop_replication_slot(slot_name)) AS dropped FROM pg_get_replication_slots()
+  WHERE slot_name ~ '^baton_' AND slot_type = 'physical' AND NOT active
+    AND (translate(substr(slot_name, 7), '_', '-') <> ALL (string_to_array('$BATON_SIDES', ','))
+      OR CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - restart_lsn > pg_size_bytes('$BATON_PARAM_KEEP_LOG')) \\gset
+SELECT current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS waits,
+  coalesce(translate(replace(substring(current_setting('synchronous_standby_names') FROM '^ANY 1 \\((baton_\\w+(,baton_\\w+)*)\\)\$'), 'baton_', ''), '_', '-'), '') AS awaits,
   CASE WHEN :'a' = 'true' OR current_setting('baton.synchronous_standby_names', true) <> '' THEN 'alone' ELSE '' END AS commits \\gset
 \\if :waits
 SELECT CASE WHEN :'b' = 'true' AND (NOT EXISTS (SELECT FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum'))
       OR EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query_start < now() - interval '3s') AND NOT EXISTS
         (SELECT FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum') AND reply_time > now() - interval '3s')) THEN 'blocked'
+    WHEN $is_named AND :'awaits' = '' THEN 'alone'
     WHEN current_setting('synchronous_commit') IN ('on', 'remote_apply') AND NOT EXISTS
         (SELECT FROM pg_db_role_setting, unnest(setconfig) setting WHERE setting ~* '^synchronous_commit=' AND setting !~* '=(on|true|yes|1|remote_apply)\$')
-      AND (SELECT count(*) FROM pg_stat_replication WHERE sync_state <> 'async') <= 1 AND '$BATON_PARAM_STANDBYS' = '' THEN 'synchronous'
+      AND (:'awaits' <> '' OR (SELECT count(*) FROM pg_stat_replication WHERE sync_state <> 'async') <= 1 AND '$BATON_PARAM_STANDBYS' = '') THEN 'synchronous'
     ELSE '' END AS commits \\gset
 \\endif
 SELECT pg_is_in_recovery(), system_identifier,
   CASE WHEN pg_is_in_recovery() THEN greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) ELSE pg_current_wal_flush_lsn() END - '0/0',
-  (SELECT sender_host FROM pg_stat_wal_receiver WHERE status = 'streaming'), :'commits',
+  (SELECT sender_host FROM pg_stat_wal_receiver WHERE status = 'streaming' AND (NOT $is_named
+    OR (sender_host, sender_port::text, slot_name) = ('$BATON_PRIMARY_HOST', '$BATON_PRIMARY_PORT', 'baton_' || translate('$BATON_REGION', '-', '_'))
+      AND conninfo ~ ('application_name=' || slot_name || '( |\$)'))), :'commits', :'awaits',
   CASE WHEN NOT pg_is_in_recovery() THEN coalesce((SELECT id FROM txid_snapshot_xmax(txid_current_snapshot()) next,
     generate_series(next - 1, greatest(next - 100, 3), -1) id WHERE txid_status(id) = 'committed' LIMIT 1), 0) END
   FROM pg_control_system()"
@@ -86,7 +80,7 @@ if [ -z "$socket" ] || ! row=$(ask "host='$socket' port=$port user='$user'"); th
     if [ -e "$data/standby.signal" ]; then report_from_files standby; else report_from_files primary; fi
   }
 fi
-IFS='|' read -r is_standby system position source commits committed <<END
+IFS='|' read -r is_standby system position source commits awaits committed <<END
 $row
 END
 if [ "$is_standby" = f ]; then
@@ -96,9 +90,9 @@ elif [ ! -e "$data/standby.signal" ]; then
   output role=starting
   exit
 else
-  role=standby commits=''
+  role=standby commits='' awaits=''
   # After a start, the server knows only how much it has replayed.
   [ -n "$source" ] || position=$(printf '%s\n' "$position" "$(end_of_log)" | sort -n | tail -n 1)
 fi
 find_lineage "$system"
-output "role=$role" "position=$position" "lineage=$lineage" "follows=$source" "commits=$commits" "committed=$committed"
+output "role=$role" "position=$position" "lineage=$lineage" "follows=$source" "commits=$commits" "awaits=$awaits" "committed=$committed"

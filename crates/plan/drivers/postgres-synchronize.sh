@@ -1,14 +1,6 @@
 . ./prelude.sh
 . ../drivers/postgres.sh
 primary=$(conninfo "$host" "$port")
-
-# ALTER SYSTEM accepts only a setting that the session knows.
-set_names() {
-  run_sql "$primary" "SET baton.synchronous_standby_names = ''; ALTER SYSTEM SET baton.synchronous_standby_names = :'b';
-    ALTER SYSTEM SET synchronous_standby_names = :'a'; SELECT pg_reload_conf()" "$1" "$2" >/dev/null
-  until [ "$(run_sql "$primary" 'SHOW synchronous_standby_names')" = "$1" ]; do sleep 0.05; done
-}
-
 names=$(run_sql "$primary" "SELECT coalesce(nullif(current_setting('synchronous_standby_names'), ''),
   nullif(current_setting('baton.synchronous_standby_names', true), ''), '*')")
 if [ "$BATON_COMMITS" = alone ]; then
@@ -16,6 +8,7 @@ if [ "$BATON_COMMITS" = alone ]; then
   echo "commits do not wait for $names"
   exit
 fi
+case $is_named/$names in true/* | *baton_*) names="ANY 1 (baton_$(printf %s "$BATON_COPIES" | sed 's/-/_/g; s/,/,baton_/g'))" ;; esac
 set_names "$names" "$names"
 for _ in $(seq 20); do
   [ "$(run_sql "$primary" "SELECT count(*) FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum')")" -lt "$(standbys_needed "$names")" ] ||

@@ -28,3 +28,5 @@ fi
 require_plain_paths "$data" "$bin"
 # A rebuild that has not finished leaves no data that counts.
 is_incomplete() { [ -d "$data.baton-rebuild" ] || [ -d "$BATON_PARAM_SCRATCH/baton$(printf %s "$data" | tr / -).baton-rebuild" ]; }
+# Among three or more sides, each copy connects under the name of its region, and with a slot of that name.
+case $BATON_SIDES in *,*,*) is_named=true ;; *) is_named=false ;; esac

@@ -9,8 +9,9 @@ params:
   database: {type: string, pattern: '.+', default: postgres, description: "The database in which the canary keeps its table `baton_canary`."}
   owner: {type: string, pattern: '[\w.-]+', default: postgres, description: "The user who owns the server, for agents that run as root."}
   scratch: {type: string, pattern: "/.*", default: /var/tmp, description: "Where a drill puts its copy of the database, such as /var/tmp."}
-  synchronous: {type: boolean, default: false, description: "Whether commits wait for the standby while it streams."}
-  commit-alone: {type: boolean, default: true, description: "Whether a synchronous pair commits without a standby that is gone."}
+  synchronous: {type: boolean, default: false, description: "Whether commits wait for any one standby that streams."}
+  commit-alone: {type: boolean, default: true, description: "Whether a synchronous primary commits when no standby is left."}
+  keep-log: {type: string, pattern: '[0-9]{1,6}(MB|GB|TB)', default: 1GB, description: "How much log a server keeps for a side that is away, such as 500MB or 20GB."}
   lose-slots: {type: boolean, default: false, description: "Whether a planned move may lose logical replication slots."}
   delete: {type: string, enum: [afterwards, first], default: afterwards, description: "When a new copy replaces the old content: `afterwards`, or `first`, which needs no room for both."}
   standbys: {type: list, pattern: '[\w.:-]+:[0-9]{1,5}', default: "", description: "Further standbys that follow the primary, each HOST:PORT, such as db.north.example.com:5432."}

@@ -17,6 +17,10 @@ pub const TO: &str = "to";
 pub const DISCARD: &str = "discard";
 /// The parameter of `synchronize` that says whether commits wait for a copy.
 pub const COMMITS: &str = "commits";
+/// The parameter of `synchronize` with the regions of the copies. Commits wait for any one of them.
+pub const COPIES: &str = "copies";
+/// The parameter of each verb with the regions of all sides.
+pub const SIDES: &str = "sides";
 /// The exit code with which `follow` refuses to discard commits.
 pub const HAS_OWN_COMMITS: i32 = 77;
 
@@ -52,6 +56,13 @@ pub struct ManagedSide {
     pub agent: String,
     /// Its `host`, and the values of `with`.
     pub values: BTreeMap<String, String>,
+    /// False with `failover: never`.
+    pub may_take_over: bool,
+}
+
+/// The value of the parameter [`SIDES`].
+pub(crate) fn list_regions(sides: &[ManagedSide]) -> String {
+    Vec::from_iter(sides.iter().map(|side| side.region.as_str())).join(",")
 }
 
 /// The purpose of a generated plan.
@@ -207,7 +218,7 @@ impl Managed {
             .clone()
             .into_iter()
             .chain(of_primary)
-            .chain([("region".into(), side.region.clone())])
+            .chain([("region".into(), side.region.clone()), (SIDES.into(), list_regions(&self.sides))])
             .collect()
     }
 }

@@ -216,5 +216,20 @@ pub fn is_region(text: &str) -> bool {
     (1..=63).contains(&text.len()) && text.bytes().all(allowed)
 }
 
+/// The regions of a site, which requests and results write with commas, as in `east-a,east-b`.
+pub fn site_regions(site: &str) -> impl Iterator<Item = &str> + Clone {
+    site.split(',')
+}
+
+/// A site with its regions in order, each once.
+pub fn tidy_site(site: &str) -> String {
+    Vec::from_iter(std::collections::BTreeSet::from_iter(site_regions(site).map(str::trim))).join(",")
+}
+
+/// Whether a site has this region.
+pub fn is_in_site(site: &str, region: &str) -> bool {
+    site_regions(site).any(|own| own == region)
+}
+
 #[cfg(test)]
 mod tests;

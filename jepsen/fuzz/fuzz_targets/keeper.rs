@@ -5,14 +5,14 @@ use baton_lease::{Gate, Keeper, KeeperId, Leader, Lease, Report};
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|text: &str| {
-    let (mut lease, mut leader) = (Lease::new(["east".into(), "west".into()], 6000, 0), Leader::new(0));
+    let (mut lease, mut leader) = (Lease::new(&["east".into(), "west".into()], 6000, 0), Leader::new(0));
     let mut keeper =
         Keeper::start(KeeperId::new("west".into(), "j".into(), String::new(), String::new()), None, 0);
     for (now_ms, line) in (0..).step_by(700).zip(text.lines()) {
         let number = lease.number();
         match serde_json::from_str::<Report>(line) {
             Ok(report) => {
-                keeper.answer(&report.status, now_ms);
+                keeper.answer(&report, now_ms);
                 for permit in [report.status.permit.clone(), leader.answer(&lease, report, now_ms)]
                     .into_iter()
                     .flatten()

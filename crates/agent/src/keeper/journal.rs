@@ -12,6 +12,7 @@ use std::{fs, io};
 
 use anyhow::{Context, bail, ensure};
 use baton_lease::{Gate, Grant, Opening, Permit};
+use baton_plan::stored;
 use baton_storage::codec::{self, Record};
 use baton_storage::file::{named, sync_folder, write_durably};
 use rustix::fs::{CWD, RenameFlags, renameat_with};
@@ -40,7 +41,20 @@ pub(crate) struct Journal {
 
 impl Record for Journal {
     const MAGIC: u8 = 0xa8;
-    const VERSION: u16 = 1;
+    const VERSION: u16 = 2;
+
+    /// A released keeper can continue the journal of a pair, and refuses any other.
+    fn version(&self) -> u16 {
+        if self.permit.as_ref().is_some_and(|permit| permit.keepers.len() > 2) { 2 } else { 1 }
+    }
+
+    fn in_version<T>(version: u16, act: impl FnOnce() -> T) -> T {
+        stored::in_version(if version == 1 { 5 } else { 6 }, act)
+    }
+
+    fn upgrade(version: u16, body: &[u8]) -> Result<Journal, codec::Error> {
+        Journal::in_version(version, || codec::decode_body(body))
+    }
 }
 
 /// The files of one service.
@@ -152,6 +166,6 @@ pub async fn open(data_dir: &Path, service: &str, operator: String, reason: Stri
         bail!("no keeper of {service} runs on {}; start it, and try again", data_dir.display());
     }
     bail!(
-        "the keeper has not opened {service}, because the leader or the other keeper answers it; use `baton service set` instead"
+        "the keeper has not opened {service}, because the leader or the other keepers answer it; use `baton service set` instead"
     )
 }

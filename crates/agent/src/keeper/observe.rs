@@ -7,7 +7,7 @@ use super::Shared;
 use super::side::{Side, Source};
 
 fn count_sources(side: &Side) -> u8 {
-    u8::from(side.hears(Source::Leader)) + u8::from(side.hears(Source::Peer))
+    u8::from(side.hears(Source::Leader)) + u8::from(side.hears(Source::Peers))
 }
 
 impl Observed for Shared {
@@ -22,9 +22,11 @@ impl Observed for Shared {
             gauges("keeper_open", "Whether clients can reach the ports of a service on this host", |side| {
                 Some(side.is_open().into())
             }),
-            gauges("keeper_sources", "How many of the leader and the other keeper answer", |side| {
-                Some(count_sources(side).into())
-            }),
+            gauges(
+                "keeper_sources",
+                "How many of its two sources answer: the leader, and the other keepers",
+                |side| Some(count_sources(side).into()),
+            ),
             gauges(
                 "keeper_lease_seconds",
                 "The time until the ports close; absent if they have no timer",
@@ -42,7 +44,7 @@ impl Observed for Shared {
         vec![Check::new(
             "sources",
             alone.map(|(service, _)| {
-                format!("neither the leader nor the other keeper has sent a permit of {service} lately")
+                format!("neither the leader nor the other keepers have sent a permit of {service} lately")
             }),
         )]
     }

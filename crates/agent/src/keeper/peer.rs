@@ -33,7 +33,7 @@ pub(super) async fn serve(shared: Arc<Shared>, listener: TcpListener) -> Result<
     }
 }
 
-/// Ends the oldest connection for each further one, so that idle ones neither use up the descriptors nor lock the other keeper out.
+/// Ends the oldest connection for each further one, so that idle ones neither use up the descriptors nor lock the other keepers out.
 fn limit(incoming: TcpIncoming) -> impl Stream<Item = io::Result<TcpStream>> {
     let mut open: VecDeque<OwnedFd> = VecDeque::new();
     incoming.then(move |accepted| {
@@ -59,8 +59,9 @@ impl Leases for Shared {
     ) -> Result<Response<RenewLeasesResponse>, Status> {
         let caller = request.extensions().get().cloned().unwrap_or(Caller::Unsecured);
         let permits = request.into_inner().reports.into_iter().filter_map(|(service, text)| {
-            let asking = serde_json::from_str::<Report>(&text).ok()?.status;
-            let asking = caller.can_be_agent(&asking.keeper.name, &asking.keeper.region).then_some(asking)?;
+            let asking = serde_json::from_str::<Report>(&text).ok()?;
+            let keeper = &asking.status.keeper;
+            caller.can_be_agent(&keeper.name, &keeper.region).then_some(())?;
             let permit = self.sides().get_mut(&service)?.keeper.answer(&asking, now_ms())?;
             Some((service, serde_json::to_string(&permit).ok()?))
         });

@@ -1,15 +1,15 @@
 //! Carries out the decisions about one service: in the kernel first, and then in the journal.
 
 use anyhow::{Context, bail};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
 use baton_lease::{
-    Coverage, Fault, Gate, Grant, HEARD_TIMEOUT_MS, Keeper, KeeperId, Permit, RENEW_INTERVAL_MS, Report,
-    Status,
+    Answers, Coverage, Fault, Gate, Grant, HEARD_TIMEOUT_MS, Keeper, KeeperId, Permit, RENEW_INTERVAL_MS,
+    Report, Status,
 };
 use baton_storage::log::random_id;
 
@@ -29,7 +29,8 @@ pub(super) struct Timer {
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Source {
     Leader,
-    Peer,
+    /// As many of the other keepers as the permit needs.
+    Peers,
 }
 
 /// A service on this host.
@@ -50,6 +51,8 @@ pub(super) struct Side {
     started_ms: u64,
     /// When each source last answered.
     answered_ms: [Option<u64>; 2],
+    /// When the keeper of each other region last answered.
+    peers_ms: BTreeMap<String, u64>,
 }
 
 impl Side {
@@ -112,6 +115,7 @@ impl Side {
             timers,
             started_ms: now_ms(),
             answered_ms: [None; 2],
+            peers_ms: BTreeMap::new(),
         })
     }
 
@@ -151,7 +155,7 @@ impl Side {
     /// Whether the leader has left the last request of an enrolled keeper unanswered.
     pub(super) fn misses_leader(&self) -> bool {
         let answered_ms = self.answered_ms[Source::Leader as usize];
-        self.keeper.peer().is_some()
+        self.keeper.peers().next().is_some()
             && answered_ms.is_none_or(|at_ms| now_ms() > at_ms + RENEW_INTERVAL_MS * 3 / 2)
     }
 
@@ -168,7 +172,7 @@ impl Side {
 
     /// Opens the side if a person asks for that, and no source can be asked.
     pub(super) fn follow_request(&mut self) -> anyhow::Result<()> {
-        let is_alone = !self.hears(Source::Leader) && !self.hears(Source::Peer);
+        let is_alone = !self.hears(Source::Leader) && !self.hears(Source::Peers);
         if let Some(opening) = self.files.take_request().filter(|_| is_alone) {
             tracing::warn!(
                 service = self.service,
@@ -257,10 +261,25 @@ impl Side {
         (host.protected, host.opening) = (self.ports.clone(), self.journal.opening.clone());
         (host.coverage, host.fault) = (self.coverage, self.write_error.clone().map(Fault::Journal));
         host.retained = self.protected().iter().filter(|port| !self.ports.contains(port)).copied().collect();
-        host.misses_peer = self.keeper.peer().is_some()
-            && !self.hears(Source::Peer)
-            && now_ms() > self.started_ms + HEARD_TIMEOUT_MS;
+        let is_missed = |region: &String| {
+            now_ms() > self.peers_ms.get(region).unwrap_or(&self.started_ms) + HEARD_TIMEOUT_MS
+        };
+        host.missed = self.keeper.peers().map(|peer| peer.region.clone()).filter(is_missed).collect();
+        host.misses_peer = !host.missed.is_empty();
         self.keeper.report(host, now_ms())
+    }
+
+    /// As [`Side::accept`], once enough keepers have given this answer to the request.
+    pub(super) fn accept_from_peer(
+        &mut self,
+        answers: &mut Answers,
+        region: &str,
+        permit: Permit,
+        timer: Option<Timer>,
+    ) -> anyhow::Result<bool> {
+        self.peers_ms.insert(region.to_owned(), now_ms());
+        Ok(self.keeper.count(answers, region, &permit, self.setting.0)
+            && self.accept(Source::Peers, permit, timer)?)
     }
 
     /// Takes the answer to the request with this timer. True if the keeper has news for the leader, or needs another timer.

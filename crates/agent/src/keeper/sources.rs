@@ -1,14 +1,14 @@
 //! Asks the coordinators and the other keepers. All coordinators are asked each time, so a new leader needs no search.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use baton_api::leases_client::LeasesClient;
 use baton_api::{RenewLeasesRequest, WatchLeasesRequest};
 use baton_identity::connect::Tls;
-use baton_lease::{KeeperId, Report};
+use baton_lease::{Answers, KeeperId, Report};
 use baton_transport::connect::{Connect, Tcp, endpoint, root_cause};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
@@ -25,7 +25,8 @@ pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 pub(super) struct Renewal {
     pub(super) report: Report,
     pub(super) timer: Option<Timer>,
-    pub(super) peer: Option<KeeperId>,
+    pub(super) peers: Vec<KeeperId>,
+    pub(super) answers: Arc<Mutex<Answers>>,
     pub(super) misses_leader: bool,
 }
 
@@ -43,8 +44,8 @@ pub(super) struct Sources {
     given: Vec<String>,
     /// By address, each with the task that watches it.
     coordinators: BTreeMap<String, (Arc<Link>, JoinSet<()>)>,
-    /// By service.
-    peers: BTreeMap<String, (KeeperId, Arc<Link>)>,
+    /// By address and name.
+    peers: BTreeMap<(String, String), Arc<Link>>,
 }
 
 impl Sources {
@@ -54,19 +55,22 @@ impl Sources {
 
     /// Sends the requests, by service. Their answers are handled whenever they come.
     pub(super) fn ask(&mut self, renewals: &BTreeMap<String, Renewal>) {
+        let mut known = std::mem::take(&mut self.peers);
         for (service, renewal) in renewals {
-            if let Some(link) = renewal.peer.as_ref().and_then(|peer| self.link_to_peer(service, peer)) {
-                tokio::spawn(ask(
-                    Arc::clone(&self.shared),
-                    link,
-                    Source::Peer,
-                    [(service.clone(), renewal.clone())].into(),
-                ));
+            for peer in &renewal.peers {
+                let key = (peer.address.clone(), peer.name.clone());
+                let link = self.peers.get(&key).cloned().or_else(|| known.remove(&key));
+                let connect = || self.connect(&peer.address, |tls, to| tls.connect_to_agent(to, &peer.name));
+                let Some(link) = link.or_else(connect) else { continue };
+                self.peers.insert(key, Arc::clone(&link));
+                let mut renewal = renewal.clone();
+                renewal.report.addressee = Some(peer.region.clone());
+                tokio::spawn(ask(Arc::clone(&self.shared), link, [(service.clone(), renewal)].into()));
             }
         }
         self.follow_members();
         for (link, _) in self.coordinators.values() {
-            tokio::spawn(ask(Arc::clone(&self.shared), Arc::clone(link), Source::Leader, renewals.clone()));
+            tokio::spawn(ask(Arc::clone(&self.shared), Arc::clone(link), renewals.clone()));
         }
     }
 
@@ -82,14 +86,6 @@ impl Sources {
                 self.coordinators.insert(address, (link, watching));
             }
         }
-    }
-
-    fn link_to_peer(&mut self, service: &str, peer: &KeeperId) -> Option<Arc<Link>> {
-        if self.peers.get(service).is_none_or(|(known, _)| known != peer) {
-            let link = self.connect(&peer.address, |tls, to| tls.connect_to_agent(to, &peer.name))?;
-            self.peers.insert(service.to_owned(), (peer.clone(), link));
-        }
-        Some(Arc::clone(&self.peers[service].1))
     }
 
     fn connect(
@@ -115,7 +111,7 @@ impl Sources {
     }
 }
 
-async fn ask(shared: Arc<Shared>, link: Arc<Link>, source: Source, renewals: BTreeMap<String, Renewal>) {
+async fn ask(shared: Arc<Shared>, link: Arc<Link>, renewals: BTreeMap<String, Renewal>) {
     let encode = |(service, renewal): (&String, &Renewal)| {
         Some((service.clone(), serde_json::to_string(&renewal.report).ok()?))
     };
@@ -139,9 +135,15 @@ async fn ask(shared: Arc<Shared>, link: Arc<Link>, source: Source, renewals: BTr
     for (service, text) in response.permits {
         if let Ok(permit) = serde_json::from_str(&text)
             && let Some((side, renewal)) = shared.sides().get_mut(&service).zip(renewals.get(&service))
-            && log_failure(&service, side.accept(source, permit, renewal.timer))
         {
-            shared.news.notify_one();
+            let mut answers = renewal.answers.lock().unwrap_or_else(PoisonError::into_inner);
+            let accepted = match &renewal.report.addressee {
+                Some(region) => side.accept_from_peer(&mut answers, region, permit, renewal.timer),
+                None => side.accept(Source::Leader, permit, renewal.timer),
+            };
+            if log_failure(&service, accepted) {
+                shared.news.notify_one();
+            }
         }
     }
 }

@@ -13,9 +13,9 @@ pub(crate) struct ReadyArgs {
     /// A parameter of the plan; may be repeated. With certificates, this requires the role `operator`
     #[arg(long = "param", value_name = "K=V", value_parser = parse_key_value)]
     params: Vec<(String, String)>,
-    /// Assume that this region is lost [default: the region that each plan recovers from]
-    #[arg(long, value_name = "REGION")]
-    if_lost: Option<String>,
+    /// Assume that this region is lost, or several together [default: the region that each plan recovers from]
+    #[arg(long, value_name = "REGION,…")]
+    if_lost: Vec<String>,
     /// Exit with 3 unless all services and plans are ready
     #[arg(long)]
     strict: bool,
@@ -29,6 +29,7 @@ pub(crate) struct ReadyArgs {
 pub(crate) async fn run(arguments: ReadyArgs) -> Result<Exit, Failure> {
     let ReadyArgs { plan, params: given, if_lost, strict, stale, query } = arguments;
     let (client, params) = (query.connection.client()?, collect_params(&given)?);
+    let if_lost = (!if_lost.is_empty()).then(|| if_lost.join(","));
     let list = client.get_readiness(plan.as_deref(), params, if_lost.as_deref(), stale).await?;
     output::print(&list, query.output)?;
     let are_ready = list

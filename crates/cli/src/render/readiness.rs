@@ -81,7 +81,12 @@ pub(super) fn row(plan: &PlanReadiness) -> [Cell; 6] {
         None => Cell::new("unknown", Style::new().yellow()),
     };
     let takes = plan.p50_ms.zip(plan.p90_ms).map(|(p50, p90)| format!("{} (p90 {})", clock(p50), clock(p90)));
-    let losses = (!plan.loss.is_empty()).then(|| plan.loss.iter().map(loss).collect::<Vec<_>>().join(", "));
+    let of_copy = |one: &DataLoss| match plan.loss.iter().filter(|other| other.data == one.data).count() {
+        1 => loss(one),
+        _ => format!("{} in {}", loss(one), one.copy),
+    };
+    let losses =
+        (!plan.loss.is_empty()).then(|| plan.loss.iter().map(of_copy).collect::<Vec<_>>().join(", "));
     let waits = Vec::from_iter(plan.waits.iter().map(|wait| wait.step.as_deref().unwrap_or("the start")));
     let notes = [
         (!waits.is_empty()).then(|| format!("people at {}", listed(&waits))),

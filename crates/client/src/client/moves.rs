@@ -15,7 +15,7 @@ const MAX_ANSWERS: usize = 64;
 pub struct MoveOptions {
     /// Without names, all services that `from` or `home` selects.
     pub services: Vec<String>,
-    /// The region that they leave.
+    /// The region that they leave, or the regions of a site with commas between them.
     pub from: Option<String>,
     /// By default, the first region of each service that can take over.
     pub to: Option<String>,

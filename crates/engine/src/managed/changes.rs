@@ -145,7 +145,9 @@ impl ManagedState {
         if status.role == Role::Primary {
             let waits = matches!(status.commits, Some(Commits::Synchronous | Commits::Blocked))
                 && !side.attempts.values().any(|verb| *verb == Verb::Synchronize);
-            self.history.synchronous_from = waits.then(|| self.history.synchronous_from.unwrap_or(position));
+            let others = || self.sides.keys().filter(|other| *other != region).cloned().collect();
+            self.history
+                .note_awaited(waits.then(|| (position, status.awaits.clone().unwrap_or_else(others))));
         }
     }
 
@@ -169,7 +171,7 @@ impl ManagedState {
         side.may_discard &= standing == side.standing || standing == Standing::Former;
         side.standing = standing;
         if let Some(position) = status.position.filter(|_| has_lineage && standing == Standing::Copy) {
-            self.history.note_copy(position, now_ms);
+            self.history.note_copy(region, position, now_ms);
         }
     }
 
@@ -195,7 +197,7 @@ impl ManagedState {
         self.sides.get_mut(region).into_iter().for_each(|side| _ = side.attempts.insert(token, verb));
         match verb {
             // The record must be gone before commits stop waiting.
-            Verb::Synchronize => self.history.synchronous_from = None,
+            Verb::Synchronize => self.history.note_awaited(None),
             Verb::Route => self.routed = None,
             _ => {}
         }
@@ -211,7 +213,7 @@ impl ManagedState {
         let former_writer = self.promotion.take().map_or(writer, |earlier| earlier.former_writer);
         self.promotion =
             Some(Promotion { former_writer, lineage, position, succeeded_ms: None, is_accepted });
-        self.history.synchronous_from = None;
+        self.history.note_awaited(None);
     }
 
     /// Notes that attempts have provably ended. `is_over` gets the region and the token of each.

@@ -2,6 +2,8 @@
 //!
 //! Stored since cluster version 6: append only.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use serde::{Deserialize, Serialize};
 
 use crate::log::Stamp;
@@ -17,8 +19,10 @@ pub(crate) struct History {
     marks: Vec<Mark>,
     /// The highest position that a copy has shown, or the writer at its beginning, and since when Baton has known it.
     copied: (u64, u64),
-    /// Each commit after this position has waited for the copy.
-    pub(super) synchronous_from: Option<u64>,
+    /// The highest position that each copy has shown, by region.
+    shown: BTreeMap<String, u64>,
+    /// Each commit after this position has waited for one of these copies.
+    synchronous: Option<(u64, BTreeSet<String>)>,
 }
 
 /// The writer had this position at least from `first` to `last`.
@@ -53,7 +57,8 @@ impl History {
         self.marks.last().map_or(0, |mark| mark.position).max(if known_ms < asked_ms { copied } else { 0 })
     }
 
-    pub(super) fn note_copy(&mut self, position: u64, now_ms: u64) {
+    pub(super) fn note_copy(&mut self, region: &str, position: u64, now_ms: u64) {
+        self.shown.insert(region.to_owned(), position.max(self.shown(region)));
         if position > self.copied.0 {
             self.copied = (position, now_ms);
         }
@@ -95,9 +100,25 @@ impl History {
             .map_or(0, |mark| mark.position)
     }
 
-    /// Whether a copy at this position has every commit that was confirmed.
-    pub(super) fn has_all_commits(&self, position: u64) -> bool {
-        self.synchronous_from.is_some_and(|from| position >= from.max(self.copied.0))
+    pub(super) fn shown(&self, region: &str) -> u64 {
+        self.shown.get(region).copied().unwrap_or(0)
+    }
+
+    /// Notes the copies for which commits wait from this position on. Other copies begin another record.
+    pub(super) fn note_awaited(&mut self, awaited: Option<(u64, BTreeSet<String>)>) {
+        if self.awaited() != awaited.as_ref().map(|(_, copies)| copies) {
+            self.synchronous = awaited;
+        }
+    }
+
+    pub(crate) fn awaited(&self) -> Option<&BTreeSet<String>> {
+        self.synchronous.as_ref().map(|(_, copies)| copies)
+    }
+
+    /// The position that includes every commit which these copies have confirmed, as far as they have shown.
+    pub(crate) fn confirmed_by<'a>(&self, copies: impl Iterator<Item = &'a str>) -> Option<u64> {
+        let (from, _) = self.synchronous.as_ref()?;
+        Some(copies.map(|region| self.shown(region)).fold(*from, u64::max))
     }
 
     /// The time of writes that a side at this position lacks at most, if the writer takes none after `end`.

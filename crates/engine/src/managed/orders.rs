@@ -2,6 +2,8 @@
 //!
 //! Stored since cluster version 6: append only.
 
+use std::collections::BTreeSet;
+
 use baton_plan::managed::Job;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
@@ -21,6 +23,15 @@ pub enum Order {
     Report(Report),
     /// Cancels this run of the service.
     Cancel(String),
+    /// Lets commits wait for any one of these copies, or for none.
+    Await(BTreeSet<String>),
+}
+
+impl Order {
+    /// Whether it starts a run.
+    pub fn starts_run(&self) -> bool {
+        matches!(self, Order::Run(..) | Order::Await(_))
+    }
 }
 
 /// How a service is, as its clients would say.

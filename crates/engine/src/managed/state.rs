@@ -126,6 +126,8 @@ pub struct Task {
     pub(crate) acceptance: Option<Acceptance>,
     /// What its promotion loses, once that has begun. The inner value is `None` if that is unknown.
     pub(crate) loss_ms: Option<Option<u64>>,
+    /// The copies for which `synchronize` lets commits wait.
+    pub(crate) copies: Vec<String>,
 }
 
 /// A person accepts the loss of one move, to a side at this position or a later one.
@@ -191,6 +193,13 @@ impl ManagedState {
         own.is_some() && own == self.history.lineage.as_ref()
     }
 
+    /// The position of a copy, unless it lacks something that it had.
+    pub(crate) fn intact_position(&self, region: &str) -> Option<u64> {
+        let side =
+            self.sides.get(region).filter(|side| side.standing == Standing::Copy && self.has_lineage(region));
+        side?.position().filter(|position| *position >= self.history.shown(region))
+    }
+
     /// The time of writes that are lost at most if this side serves next, and the writer takes none after `end`.
     pub(crate) fn loss_ms(&self, region: &str, end: Stamp) -> Option<u64> {
         let side = self.sides.get(region)?;
@@ -203,7 +212,6 @@ impl ManagedState {
             };
         }
         match side.standing {
-            Standing::Copy if self.history.has_all_commits(position) => Some(0),
             Standing::Copy => self.history.loss_ms(position, end),
             _ => None,
         }

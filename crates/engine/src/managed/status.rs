@@ -2,12 +2,14 @@
 //!
 //! Stored since cluster version 6: append only.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use baton_plan::params::is_region;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
 const MAX_LINEAGE_BYTES: usize = 200;
+const MAX_AWAITS_BYTES: usize = 500;
 const MAX_QUOTED_CHARS: usize = 40;
 
 /// What a server says about itself.
@@ -26,6 +28,8 @@ pub struct Status {
     pub commits: Option<Commits>,
     /// A number that grows only when a client commits.
     pub committed: Option<u64>,
+    /// The regions of the copies for any one of which commits wait. Without it, that may be any side.
+    pub awaits: Option<BTreeSet<String>>,
 }
 
 /// The role of a server.
@@ -46,7 +50,7 @@ pub enum Role {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub enum Commits {
-    /// They wait for the copy, which answers.
+    /// They wait for a copy, which answers.
     Synchronous,
     /// They wait for a copy that is gone.
     Blocked,
@@ -86,8 +90,15 @@ impl Status {
             .into_iter()
             .find(|role| get("role") == Some(role.word()))
             .ok_or_else(|| wrong("role", "primary, standby, starting or stopped"))?;
-        let mut status =
-            Status { role, position: None, lineage: None, follows: false, commits: None, committed: None };
+        let mut status = Status {
+            role,
+            position: None,
+            lineage: None,
+            follows: false,
+            commits: None,
+            committed: None,
+            awaits: None,
+        };
         if let Some(text) = get("committed") {
             status.committed = Some(text.parse().map_err(|_| wrong("committed", "a whole number"))?);
         }
@@ -112,6 +123,15 @@ impl Status {
                 .into_iter()
                 .find(|one| one.word() == word);
             status.commits = Some(known.ok_or_else(|| wrong("commits", "synchronous, blocked or alone"))?);
+        }
+        if let Some(text) = get("awaits") {
+            let regions = BTreeSet::from_iter(text.split(',').map(|region| region.trim().to_owned()));
+            let is_valid = text.len() <= MAX_AWAITS_BYTES && regions.iter().all(|region| is_region(region));
+            status.awaits = Some(
+                is_valid
+                    .then_some(regions)
+                    .ok_or_else(|| wrong("awaits", "regions with commas between them"))?,
+            );
         }
         Ok(status)
     }

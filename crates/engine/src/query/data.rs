@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::dataset::{Dataset, RecoveredData};
 use baton_plan::duration::format;
+use baton_plan::params::is_in_site;
 use baton_plan::plan::Plan;
 
 use crate::data::copies::{CopyRef, DataLoss, DataRisk};
@@ -75,8 +76,8 @@ impl State {
             }
         }
         for (name, lease) in self.leases() {
-            if let Some(permit) = lease.permit().filter(|permit| permit.is_followed) {
-                awaited.extend(self.lagging_datasets(name, &lease.regions()[1 - permit.holder]).cloned());
+            for side in lease.permit().into_iter().flat_map(|permit| permit.followers.iter()) {
+                awaited.extend(self.lagging_datasets(name, &lease.regions()[side]).cloned());
             }
         }
         awaited
@@ -111,7 +112,7 @@ impl State {
         found
     }
 
-    /// What a run of a plan with these parameters would lose if it started now, after the loss of the region `if_lost`.
+    /// What a run of a plan with these parameters would lose if it started now, after the loss of the site `if_lost`.
     pub fn data_risk(
         &self,
         plan: &Plan,
@@ -146,7 +147,7 @@ impl State {
             };
             let status = copy.status(now_wall_ms);
             let objective_ms = dataset.objective_ms(plan);
-            let is_lost_too = if_lost == Some(region.as_str());
+            let is_lost_too = if_lost.is_some_and(|site| is_in_site(site, &region));
             let missed = objective_ms.filter(|objective_ms| status.loss_ms > Some(*objective_ms));
             if is_lost_too {
                 let what = format!("the copy of {name} in {region} would be lost with its region");

@@ -8,7 +8,7 @@ use baton_plan::plan::LeaseChange;
 
 use crate::command::Command;
 use crate::readiness_results::Problem;
-use crate::services::leases::unprotected_address;
+use crate::services::leases::{misses, unprotected_address};
 use crate::services::state::Activity;
 use crate::state::State;
 
@@ -52,10 +52,10 @@ impl State {
             (Grant::Revoked, _) => format!("revoked from {holder}"),
             _ if lease.health(permit.holder) == Health::RunOut => format!("has run out in {holder}"),
             (_, Some(ms)) => format!("held by {holder}, for {} at a time", format(ms)),
-            (_, None) => format!(
-                "held by {holder}, untimed until {} can take over",
-                lease.regions()[1 - permit.holder]
-            ),
+            (_, None) if let [other] = Vec::from_iter(permit.others().iter())[..] => {
+                format!("held by {holder}, untimed until {} can take over", lease.regions()[other])
+            }
+            (_, None) => format!("held by {holder}, untimed until another side can take over"),
         };
         let retained = lease.seen().keepers.iter().flatten().flat_map(|status| {
             let region = &status.keeper.region;
@@ -75,7 +75,12 @@ impl State {
                 ..self.keeper_problem(name, lease, side)?
             })
         };
-        (0..2).filter_map(problem).collect()
+        if let Some(permit) = lease.foreign_permit() {
+            let sides = Vec::from_iter(permit.regions().cloned()).join(", ");
+            let what = format!("the keepers of {name} have a later lease, for the sides {sides}");
+            return vec![Problem::new(what, "apply the file with these sides: baton apply FILE")];
+        }
+        lease.sides().iter().filter_map(problem).collect()
     }
 
     fn keeper_problem(&self, name: &str, lease: &Lease, side: Side) -> Option<Problem> {
@@ -85,11 +90,15 @@ impl State {
             format!("baton service set {name} {region} {} --reason \"…\"", Activity::of(is_active).word());
         let on_host = format!("on the host in {region}: systemctl status baton-keeper");
         let Some(status) = &lease.seen().keepers[side] else {
-            let first = self.keeper_command(name, region).filter(|_| lease.permit().is_none());
+            let first = self.keeper_command(name, region).filter(|_| lease.is_vacant(side));
             let next = first.map_or(on_host, |command| format!("on the host in {region}: {command}"));
             return Some(Problem::new(format!("the leader hears no keeper of {name} in {region}"), next));
         };
-        let (what, next) = if !lease.is_bound(status) {
+        let missed = (lease.sides() - side).iter().find(|other| misses(lease, status, *other));
+        let (what, next) = if lease.regions().len() > 2 && !status.supports_more_sides {
+            let what = format!("the keeper in {region} supports only two sides, and {name} has more");
+            (what, format!("on the host in {region}: upgrade Baton, and restart the keeper"))
+        } else if !lease.is_bound(status) {
             let address = &status.keeper.address;
             (
                 format!(
@@ -130,14 +139,17 @@ impl State {
                 ),
                 on_host,
             )
-        } else if let Some(peer) = lease.keeper(1 - side).filter(|_| status.misses_peer) {
-            let address = &peer.keeper.address;
-            (
-                format!(
+        } else if let Some(peer) = missed.and_then(|other| lease.keeper(other)) {
+            let (address, other) = (&peer.keeper.address, &peer.keeper.region);
+            let what = match lease.regions().len() {
+                2 => format!(
                     "the keeper in {region} does not reach the other at {address}, so {name} depends on the coordinators"
                 ),
-                on_host,
-            )
+                _ => {
+                    format!("the keeper of {name} in {region} does not reach the one in {other} at {address}")
+                }
+            };
+            (what, on_host)
         } else if self.is_being_moved(name) || self.services.is_managed(name) {
             return None;
         } else if is_active && matches!(health, Health::Closed | Health::Following) {
@@ -206,8 +218,7 @@ fn foresee(lease: &Lease, is_lost: impl Fn(&str) -> bool) -> Option<Observation>
         (permit.number, seen.keepers[permit.holder].as_ref().map(|status| status.is_open));
     seen.promises = match permit.grant {
         _ if seen.holder_answers.is_some()
-            || lease.timer_ms().is_none()
-            || seen.keepers[1 - permit.holder].is_none() =>
+            || lease.witnesses().iter().all(|side| seen.keepers[side].is_none()) =>
         {
             Promises::Running
         }

@@ -145,7 +145,7 @@ impl Survey {
 
     fn simulate_command(&self) -> String {
         let lost: String =
-            self.if_lost.iter().map(|region| format!(" --what-if region.{region}=lost")).collect();
+            self.assumed_lost().map(|region| format!(" --what-if region.{region}=lost")).collect();
         format!("baton plan simulate {}{}{lost}", self.scenario.plan, self.flags)
     }
 

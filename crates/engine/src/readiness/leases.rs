@@ -3,6 +3,7 @@
 use baton_lease::{Lease, MARGIN_MS, RENEW_INTERVAL_MS};
 use baton_plan::automation::{Kind, ServiceEvent, Start};
 use baton_plan::duration::format;
+use baton_plan::params::is_in_site;
 
 use crate::query::leases::format_port;
 use crate::readiness::scenario::Survey;
@@ -28,37 +29,21 @@ impl Survey {
         }
     }
 
-    /// The primary must keep its lease when the standby's region is lost.
+    /// The primary must keep its lease when the region of a standby is lost.
     fn check_voters(&mut self, name: &str, lease: &Lease, voters: &[Voter]) {
-        let Some((permit, lasts_ms)) = lease.permit().zip(lease.timer_ms()) else { return };
-        let standby = &lease.regions()[1 - permit.holder];
-        if voters.iter().filter(|voter| voter.region != *standby).count() * 2 <= voters.len() {
-            let what = format!(
-                "the loss of {standby} would stop {name}, because its lease would lose both the standby and the majority of coordinators"
-            );
-            self.problems.push(Problem::new(what, "baton cluster status"));
-        }
-        // The last renewal is up to one interval old, and the new leader is asked up to one interval late.
-        let needed_ms = (self.takeover_ms + 2 * RENEW_INTERVAL_MS).next_multiple_of(1000);
-        if lasts_ms < needed_ms && voters.iter().any(|voter| voter.region == *standby) {
-            let what = format!(
-                "the loss of {standby} with the leader could stop {name}, because its lease of {} would end during the election; \
-                 at the coordinators' --distance, it needs `lasts: {}`",
-                format(lasts_ms),
-                format(needed_ms)
-            );
-            self.problems.push(Problem::new(what, format!("baton service show {name}")));
-        }
+        let standbys = lease.witnesses().iter().map(|side| &lease.regions()[side]);
+        self.problems
+            .extend(standbys.flat_map(|standby| risks(name, lease, standby, voters, self.takeover_ms)));
     }
 
     fn check_permit(&mut self, state: &State, name: &str, lease: &Lease, voters: &[Voter]) {
         let show = format!("baton service show {name}");
-        let Some((permit, lasts_ms)) = lease.permit().zip(lease.timer_ms()) else {
+        let Some((standby, lasts_ms)) = lease.witnesses().iter().next().zip(lease.timer_ms()) else {
             let what =
                 format!("the lease of {name} is not timed, so a person would have to fence a lost side");
             return self.problems.push(Problem::new(what, show));
         };
-        let standby = &lease.regions()[1 - permit.holder];
+        let standby = &lease.regions()[standby];
         self.check_voters(name, lease, voters);
         let datasets = state.service(name).into_iter().flat_map(|(service, _)| &service.data);
         for copy in datasets.filter_map(|data| state.copy(data, standby)) {
@@ -75,6 +60,39 @@ impl Survey {
             }
         }
     }
+}
+
+impl State {
+    /// Why the loss of a site would stop a service whose primary is elsewhere.
+    pub fn risks_of_loss(&self, name: &str, site: &str, voters: &[Voter], takeover_ms: u64) -> Vec<Problem> {
+        let lease = self.service(name).and_then(|(_, record)| record.lease());
+        lease.map(|lease| risks(name, lease, site, voters, takeover_ms)).unwrap_or_default()
+    }
+}
+
+/// Without one of its candidates, only the leader renews a permit.
+fn risks(name: &str, lease: &Lease, site: &str, voters: &[Voter], takeover_ms: u64) -> Vec<Problem> {
+    let loses_standby = lease.witnesses().iter().any(|side| is_in_site(site, &lease.regions()[side]));
+    let Some(lasts_ms) = lease.timer_ms().filter(|_| loses_standby) else { return Vec::new() };
+    let (mut all, lost) = (Vec::new(), voters.iter().filter(|voter| is_in_site(site, &voter.region)).count());
+    if (voters.len() - lost) * 2 <= voters.len() {
+        let what = format!(
+            "the loss of {site} would stop {name}, because its lease would lose both the standby and the majority of coordinators"
+        );
+        all.push(Problem::new(what, "baton cluster status"));
+    }
+    // The last renewal is up to one interval old, and the new leader is asked up to one interval late.
+    let needed_ms = (takeover_ms + 2 * RENEW_INTERVAL_MS).next_multiple_of(1000);
+    if lasts_ms < needed_ms && lost > 0 {
+        let what = format!(
+            "the loss of {site} with the leader could stop {name}, because its lease of {} would end during the election; \
+             at the coordinators' --distance, it needs `lasts: {}`",
+            format(lasts_ms),
+            format(needed_ms)
+        );
+        all.push(Problem::new(what, format!("baton service show {name}")));
+    }
+    all
 }
 
 fn warnings(state: &State, name: &str, lease: &Lease) -> Vec<Problem> {

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use baton_plan::params::site_regions;
 use baton_plan::plan::Action;
 use baton_plan::service::lock_of_service;
 use baton_plan::shell::quoted;
@@ -27,7 +28,7 @@ pub struct Scenario {
     pub plan: String,
     /// Values that replace those of `spec.ready.params`.
     pub params: BTreeMap<String, String>,
-    /// A region that replaces the one that the plan assumes to be lost.
+    /// A region, or several with commas, in place of the one that the plan assumes to be lost.
     pub if_lost: Option<String>,
 }
 
@@ -114,6 +115,15 @@ pub(super) struct StepCheck {
 }
 
 impl Survey {
+    /// The regions that are assumed to be lost.
+    pub(super) fn assumed_lost(&self) -> impl Iterator<Item = &str> + Clone {
+        self.if_lost.iter().flat_map(|site| site_regions(site))
+    }
+
+    pub(super) fn assumes_lost(&self, region: &str) -> bool {
+        self.assumed_lost().any(|lost| lost == region)
+    }
+
     /// Why the plan cannot be checked at all.
     pub fn obstacle(&self) -> Option<&Problem> {
         self.problems.first().or(self.unchecked.first())

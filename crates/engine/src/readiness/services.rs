@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use baton_plan::Plan;
 use baton_plan::automation::Kind;
 use baton_plan::managed::Job;
+use baton_plan::params::site_regions;
 use baton_plan::ready::DEFAULT_INTERVAL_MS;
 
 use crate::apply::services::start::FROM;
@@ -50,7 +51,7 @@ impl State {
             .filter_map(|param| param.service_default());
         let lacks_value = defaults.any(|default| {
             self.service(default.service).is_some()
-                && !self.services.defaults(default.service, None).contains_key(default.side)
+                && !self.defaults_of(plan, default.service, None).contains_key(default.side)
         });
         plan.ready_interval_ms().filter(|_| !lacks_value)
     }
@@ -125,10 +126,21 @@ impl State {
     /// The run that would take a service out of a region if that region were lost: that of a trigger for the region, or else
     /// of its `move`. Without that key, it is the first plan that can.
     pub fn recovery_of(&self, name: &str, region: &str) -> Option<Scenario> {
+        self.recovery_within(name, region, region)
+    }
+
+    /// The same if the whole site of that region were lost.
+    pub fn recovery_within(&self, name: &str, region: &str, site: &str) -> Option<Scenario> {
         let (service, _) = self.service(name)?;
         if let Some(managed) = &service.managed {
-            return (managed.sides.len() == 2).then(|| Scenario::regular(&Job::Move.plan(name)));
+            let if_lost = (site != region).then(|| site.to_owned());
+            return (managed.sides.len() > 1)
+                .then(|| Scenario { if_lost, ..Scenario::regular(&Job::Move.plan(name)) });
         }
+        // A run leaves the first region of a site.
+        let lost =
+            Vec::from_iter([region].into_iter().chain(site_regions(site).filter(|other| *other != region)))
+                .join(",");
         let has_one_side = service.at_most.is_some();
         let plans = service.move_plan.clone().map_or_else(|| self.plans_changing(name), |plan| vec![plan]);
         let labels =
@@ -149,7 +161,7 @@ impl State {
         });
         let request = Request::new("", "");
         triggered.chain(by_people).find_map(|(plan, given)| {
-            let start = Start { lost: Some(region), ..Start::new(&request, &plan.name, &given, "") };
+            let start = Start { lost: Some(&lost), ..Start::new(&request, &plan.name, &given, "") };
             let planned =
                 Intent::of_run(&self.draft_run(Moment::default(), &start)?, &self.plans, self.rules())
                     .changes;
@@ -159,8 +171,8 @@ impl State {
             let stays = changes().any(|change| change.activates && change.region == region);
             (leaves && !stays).then(|| Scenario {
                 plan: plan.name.clone(),
-                params: self.with_service_params(plan, &given, Some(region)),
-                if_lost: Some(region.to_owned()),
+                params: self.with_service_params(plan, &given, Some(&lost)),
+                if_lost: Some(site.to_owned()),
             })
         })
     }

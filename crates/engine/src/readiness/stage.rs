@@ -76,11 +76,12 @@ impl Survey {
         self.check_leases(state, voters);
         let trigger = self.check_triggers(state, &params);
         let mut stage = Stage { state: self.world(state, trigger), index: FIRST_INDEX };
-        if let Some(region) = &self.if_lost {
-            let (there, others): (Vec<_>, Vec<_>) =
-                voters.iter().filter(|voter| voter.is_able).partition(|voter| voter.region == *region);
-            let observers = others.into_iter().map(|voter| voter.region.clone());
-            for command in stage.state.silence(region, observers, there.len() as u32) {
+        for region in self.assumed_lost() {
+            let able = || voters.iter().filter(|voter| voter.is_able).map(|voter| &voter.region);
+            let observers = able().filter(|own| !self.assumes_lost(own)).cloned();
+            for command in
+                stage.state.silence(region, observers, able().filter(|own| *own == region).count() as u32)
+            {
                 let _ = stage.apply(0, command);
             }
         }
@@ -105,7 +106,7 @@ impl Survey {
 
     fn check_quorum(&mut self, voters: &[Voter]) {
         let Some(lost) = &self.if_lost else { return };
-        let left = voters.iter().filter(|voter| voter.is_able && voter.region != *lost).count();
+        let left = voters.iter().filter(|voter| voter.is_able && !self.assumes_lost(&voter.region)).count();
         if left * 2 <= voters.len() {
             let what = format!(
                 "without {lost}, {left} of {} coordinators would answer, which is no majority, so no run could start",
@@ -133,7 +134,7 @@ impl Survey {
             self.check_hold(state, one, trigger);
             let region = silent_region(trigger);
             if matches!(trigger.when, When::Returned { .. } | When::Service(_))
-                || region.is_some() && region != self.if_lost.as_deref()
+                || region.is_some_and(|region| !self.assumes_lost(region))
             {
                 continue;
             }
@@ -165,8 +166,8 @@ impl Survey {
     /// Warns if the `hold` of a `down` trigger would prevent the failover.
     fn check_hold(&mut self, state: &State, one: &Registered, trigger: &Trigger) {
         let When::Service(ServiceCondition { event: ServiceEvent::Down, .. }) = trigger.when else { return };
-        let Some(region) = self.if_lost.clone().filter(|_| one.disabled.is_none()) else { return };
-        let params = trigger.params(&[("region".to_owned(), region)].into()).unwrap_or_default();
+        let Some(region) = self.assumed_lost().next().filter(|_| one.disabled.is_none()) else { return };
+        let params = trigger.params(&[("region".to_owned(), region.to_owned())].into()).unwrap_or_default();
         let obstacle =
             state.find_obstacle(Moment { index: FIRST_INDEX, stamp: state.stamp }, trigger, one, &params);
         if let Some(obstacle) = obstacle.filter(|obstacle| obstacle.kind == ObstacleKind::Hold) {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use baton_plan::params::site_regions;
 use baton_plan::plan::{ParamKind, Plan};
 use baton_plan::ready::NO_REGION;
 use baton_plan::since;
@@ -52,7 +53,12 @@ impl State {
         Ok(Survey {
             scenario: scenario.clone(),
 
-            lost: self.lost.keys().cloned().chain(if_lost.clone()).collect(),
+            lost: self
+                .lost
+                .keys()
+                .cloned()
+                .chain(if_lost.iter().flat_map(|site| site_regions(site)).map(str::to_owned))
+                .collect(),
             takeover_ms: 0,
 
             plans: self.plan_revisions(name),

@@ -53,9 +53,9 @@ impl Transition<'_> {
         let (now_ms, side) = (self.now_ms(), task.side.as_str());
         let has_data = self.records().managed(&name).is_some_and(|service| service.file.has_data());
         match self.verb(index) {
-            // The successor is judged by what both sides say after the fence.
+            // The successor is judged by what all sides say after the fence.
             Some(Verb::Fence) => self.change_managed(&name, |record| {
-                [&task.from, side].into_iter().for_each(|region| record.note_change(region, now_ms))
+                record.sides.values_mut().for_each(|side| side.changed_ms = now_ms)
             }),
             Some(Verb::Promote) => {
                 let is_accepted = self.announce_loss(&name, &task);

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use baton_plan::Plan;
+use baton_plan::params::site_regions;
 use baton_plan::service::{ServiceDefault, ServiceDefaults};
 use serde::{Deserialize, Serialize};
 
@@ -57,11 +58,12 @@ pub(crate) fn find_collision<'a>(
 }
 
 impl Services {
-    /// The values of `active` and `standby` of a service, as far as it has them. If a region is `lost`, the run leaves
-    /// that region, whatever the record says.
+    /// The values of `active` and `standby` of a service, as far as it has them. If a site is `lost`, the run leaves
+    /// its region there, whatever the record says.
     pub fn defaults(&self, name: &str, lost: Option<&str>) -> BTreeMap<String, String> {
         let Some(record) = self.by_name.get(name) else { return BTreeMap::new() };
-        let lost = lost.filter(|lost| record.sides.contains_key(*lost));
+        let sides = lost.into_iter().flat_map(site_regions).filter(|lost| record.sides.contains_key(*lost));
+        let lost = sides.min_by_key(|lost| !record.last_active.contains(*lost));
         let (mut active, mut standby): (Vec<&str>, Vec<&str>) =
             record.sides.keys().map(String::as_str).partition(|region| record.last_active.contains(*region));
         if let Some(lost) = lost {

@@ -22,6 +22,13 @@ pub(crate) fn unprotected_address(values: &BTreeMap<String, String>, status: &St
     (!status.protected.iter().any(covers)).then(|| format!("{host}:{port}"))
 }
 
+/// Whether a keeper does not reach that of another side, although the leader does. A released keeper names no region.
+pub(crate) fn misses(lease: &Lease, status: &Status, other: baton_lease::Side) -> bool {
+    status.misses_peer
+        && lease.keeper(other).is_some()
+        && (status.missed.is_empty() || status.missed.contains(&lease.regions()[other]))
+}
+
 impl ServiceState {
     /// Its lease, also while that is being removed.
     pub fn lease(&self) -> Option<&Lease> {
@@ -58,14 +65,13 @@ impl Services {
     /// Follows the `lease` of a new file. Tokens rise across restores, so the numbers of permits begin above `token`.
     pub(crate) fn register_lease(&mut self, at: Moment, service: &Service, token: u64, rules: Rules) {
         let name = &service.about.name;
-        let new = || Some(Lease::new(service.regions.clone().try_into().ok()?, service.lease_ms?, token));
-        // The keepers of other sides begin again, with higher numbers.
-        let has_sides = |lease: &&Lease| {
-            service.managed.is_none() || lease.regions().iter().all(|region| service.regions.contains(region))
-        };
-        if let Some(mut lease) = self.by_name[name].lease().filter(has_sides).cloned().or_else(new) {
+        let new = || service.lease_ms.map(|lasts_ms| Lease::new(&service.regions, lasts_ms, token));
+        if let Some(mut lease) = self.by_name[name].lease().cloned().or_else(new) {
             let set = if rules.keeps_longer_timer() { Lease::change_terms } else { Lease::set_terms };
             set(&mut lease, service.lease_ms, at.stamp.time_ms);
+            if service.managed.is_some() {
+                lease.set_sides(&service.regions, at.stamp.time_ms);
+            }
             self.set_lease(at, name, lease);
         }
     }
@@ -168,10 +174,10 @@ impl Records<'_> {
     /// Whether nobody hears a holder that has a copy, and waiting cannot show that it has closed. It may have, under terms that it never confirmed.
     pub(super) fn is_lost_without_timer(&self, key: SideKey<'_>) -> bool {
         self.services.lease(key).is_some_and(|(lease, side)| {
-            lease.permit().is_some_and(|permit| permit.grants(side) && permit.is_followed)
+            let permit = lease.permit().filter(|permit| permit.grants(side));
+            permit.is_some_and(|permit| permit.followers.iter().any(|copy| lease.keeper(copy).is_some()))
                 && lease.timer_ms().is_none()
                 && lease.seen().holder_answers.is_none()
-                && lease.keeper(1 - side).is_some()
                 && !self.regions.agents.has_live_in(key.1)
         })
     }
@@ -191,6 +197,45 @@ impl Records<'_> {
         (is_served && self.locks.holder(self.rules, &lock_of_service(name)).is_none()).then_some(since_ms)
     }
 
+    /// Refuses other sides of a managed service if its keepers could not follow the change.
+    pub(crate) fn check_new_sides(&self, new: &Service) -> Result<(), Rejection> {
+        let (name, regions) = (&new.about.name, &new.regions);
+        let lease = self.find(name).and_then(|(_, record)| record.lease()).filter(|_| new.managed.is_some());
+        let Some(lease) = lease else { return Ok(()) };
+        let refuse = |why: String| {
+            Err(Rejection::Refused(format!(
+                "the sides of `{name}` cannot change: {why}; see `baton service show {name}`"
+            )))
+        };
+        let kept = lease.sides().filter(|side| regions.contains(&lease.regions()[side]));
+        let gains_side = regions.len() > kept.iter().count();
+        if !gains_side && kept == lease.sides() {
+            return Ok(());
+        } else if !lease.can_have_sides(regions) {
+            return refuse("the keeper of its primary must be heard and hold the lease".to_owned());
+        }
+        let was_pair = lease.regions().len() == 2 && lease.permit().is_some();
+        for side in kept.iter().filter(|_| gains_side) {
+            let (region, keeper) = (&lease.regions()[side], lease.keeper(side));
+            let is_missed = |other: &usize| keeper.is_some_and(|own| misses(lease, own, *other));
+            if regions.len() > 2 && keeper.is_some_and(|keeper| !keeper.supports_more_sides) {
+                return refuse(format!(
+                    "the keeper in {region} supports only two sides, so upgrade it first"
+                ));
+            } else if regions.len() > 2 && keeper.is_none() && was_pair && !lease.is_vacant(side) {
+                return refuse(format!(
+                    "the keeper in {region} is not heard, so it may support only two sides"
+                ));
+            } else if let Some(other) = (kept - side).iter().find(is_missed) {
+                return refuse(format!(
+                    "the keeper in {region} does not reach the one in {}",
+                    lease.regions()[other]
+                ));
+            }
+        }
+        Ok(())
+    }
+
     /// Refuses a new file, or the deletion of a service, that would leave keepers with a permit or open a side that may write.
     pub(crate) fn check_lease_change(&self, name: &str, new: Option<&Service>) -> Result<(), Rejection> {
         let Some(lease) = self.find(name).and_then(|(_, record)| record.lease()) else { return Ok(()) };
@@ -208,7 +253,7 @@ impl Records<'_> {
         if new.lease_ms.is_some() {
             return Ok(());
         }
-        match (0..2).find(may_write) {
+        match lease.sides().iter().find(may_write) {
             None => Ok(()),
             Some(side) => Err(Rejection::Refused(format!(
                 "without its lease, {name} would be open in {0}, where a server may take writes; rebuild or stop that server first, or \

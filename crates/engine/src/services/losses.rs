@@ -2,6 +2,7 @@
 
 use baton_lease::Health;
 use baton_plan::dataset::Dataset;
+use baton_plan::params::is_in_site;
 use baton_plan::service::Service;
 
 use crate::data::copies::CopyRef;
@@ -94,10 +95,11 @@ impl<'a> Records<'a> {
         loss_ms.is_none_or(|ms| ms > limit_ms).then(|| LimitWarning::new(service, region, Breach::Loss(loss)))
     }
 
-    /// The region that is best fit to take over from another. If each has a flaw, the run's guard names that of the first.
-    pub(crate) fn best_successor(&self, name: &str, from: &str) -> Option<&'a String> {
+    /// The region that is best fit to take over from another, outside its site. If each has a flaw, the run's guard names that of the first.
+    pub(crate) fn best_successor(&self, name: &str, from: &str, site: &str) -> Option<&'a String> {
         let (service, record) = self.find(name)?;
         let others = service.regions.iter().filter(|region| *region != from && !self.regions.is_gone(region));
+        let others = others.filter(|region| !is_in_site(site, region));
         others.min_by_key(|region| {
             let has_agent =
                 self.regions.agents.in_region(region).any(|agent| agent.live && !agent.is_drained());

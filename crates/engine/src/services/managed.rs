@@ -1,5 +1,7 @@
 //! A managed service together with its lease and its agents. The guard, requests of people and the pilot all ask here.
 
+use std::cmp::Reverse;
+
 use baton_lease::{Lease, Progress};
 use baton_plan::duration::format;
 use baton_plan::managed::{Job, Managed};
@@ -48,6 +50,8 @@ pub enum Obstacle {
     Loss(Option<u64>),
     /// Nothing can show that the writer has stopped answering clients.
     NoFence,
+    /// It has `failover: never`.
+    Never,
 }
 
 impl ServiceState {
@@ -163,7 +167,7 @@ fn digest(record: &ManagedState) -> impl PartialEq + use<> {
             .status
             .as_ref()
             .filter(|_| side.failure.is_none())
-            .map(|status| (status.role, status.follows, status.commits));
+            .map(|status| (status.role, status.follows, status.commits, status.awaits.clone()));
         (answer, side.is_current(), side.standing, side.is_whole, side.may_discard)
     });
     (
@@ -254,7 +258,15 @@ impl<'a> ManagedService<'a> {
 
     /// The time of writes that a move to this side would lose at most, if the writer were fenced now.
     pub fn loss_ms(&self, region: &str) -> Option<u64> {
+        self.loss_without_ms(region, |_| false)
+    }
+
+    /// The same if the sides in some regions could not be asked after the fence.
+    pub(crate) fn loss_without_ms(&self, region: &str, is_lost: impl Fn(&str) -> bool) -> Option<u64> {
         let writer = self.writer()?;
+        if writer != region && self.has_all_commits(region, is_lost) {
+            return Some(0);
+        }
         let closed = self.record.sides.get(writer)?.closed.filter(|_| !self.has_gap(writer));
         let stopped = self
             .record
@@ -264,6 +276,63 @@ impl<'a> ManagedService<'a> {
         let idle = self.record.sides.get(writer)?.idle.filter(|_| self.role(writer).is_some());
         let ends = [closed.or(stopped).unwrap_or(self.now)].into_iter().chain(idle);
         ends.filter_map(|end| self.record.loss_ms(region, end)).min()
+    }
+
+    /// Whether commits wait for this copy, or for another one in its place.
+    pub fn is_awaited(&self, region: &str) -> bool {
+        let history = &self.record.history;
+        history.awaited().is_some_and(|awaited| awaited.contains(region))
+            && self.record.intact_position(region) >= history.confirmed_by([region].into_iter())
+    }
+
+    /// Any awaited copy may be the only one with a commit, so each must answer. Their positions are comparable only after the fence.
+    fn has_all_commits(&self, region: &str, is_lost: impl Fn(&str) -> bool) -> bool {
+        let Some(awaited) = self.record.history.awaited() else { return false };
+        let awaited = awaited.iter().map(String::as_str);
+        let answers = |other: &str| {
+            self.record.intact_position(other).is_some()
+                && (other == region || self.role(other).is_some() && !is_lost(other))
+        };
+        let is_fenced = self.writer().and_then(|writer| self.record.sides.get(writer)?.closed).is_some();
+        awaited.clone().all(answers)
+            && match is_fenced {
+                true => self.record.intact_position(region) >= self.record.history.confirmed_by(awaited),
+                false => self.is_awaited(region),
+            }
+    }
+
+    /// The better successor has the lower rank: it loses less, has more data, or comes earlier in the file.
+    pub fn rank(&self, region: &str) -> impl Ord + use<> {
+        let place = self.file.sides.iter().position(|side| side.region == region);
+        (self.loss_ms(region).unwrap_or(u64::MAX), Reverse(self.record.intact_position(region)), place)
+    }
+
+    /// The side that would probably take over if these regions were lost. Positions change all the time, so they do not count.
+    pub fn likely_successor(&self, is_lost: impl Fn(&str) -> bool) -> Option<&'a str> {
+        let sides = self.file.sides.iter().filter(|side| side.may_take_over).map(|side| side.region.as_str());
+        let left = sides.filter(|region| self.writer() != Some(region) && !is_lost(region));
+        left.min_by_key(|region| {
+            (self.obstacle(region).is_some(), !self.is_witness(region), !self.follows(region))
+        })
+    }
+
+    /// Whether the keeper of a side could end the writer's permit by waiting.
+    pub fn is_witness(&self, region: &str) -> bool {
+        self.lease_of(region).is_some_and(|(lease, side)| lease.witnesses().contains(side))
+    }
+
+    /// Whether a side may be the writer.
+    pub fn may_take_over(&self, region: &str) -> bool {
+        self.writer() == Some(region) || self.file.side(region).is_some_and(|side| side.may_take_over)
+    }
+
+    /// A side that must be closed before this one serves, and cannot be: the writer, or the goal of an earlier move.
+    fn unfenced(&self, region: &str) -> Option<&'a str> {
+        let holder = self.lease.and_then(|lease| {
+            let holder = lease.permit()?.holder;
+            matches!(lease.ending(holder), Progress::Blocked(_)).then(|| lease.regions()[holder].as_str())
+        });
+        self.writer().into_iter().chain(holder).find(|other| *other != region && !self.can_fence(other))
     }
 
     /// Whether clients can reach a side past its keeper.
@@ -298,6 +367,7 @@ impl<'a> ManagedService<'a> {
         let loss_ms = self.loss_ms(region);
         let is_accepted = acceptance.is_some_and(|Acceptance(position)| side.position() >= position);
         Some(match self.role(region) {
+            _ if !self.may_take_over(region) => Obstacle::Never,
             _ if !self.has_agent(region) => Obstacle::NoAgent,
             _ if side.is_changing() => Obstacle::Busy,
             None => Obstacle::NoAnswer,
@@ -307,9 +377,7 @@ impl<'a> ManagedService<'a> {
             _ if !is_accepted && loss_ms.is_none_or(|ms| Some(ms) > self.file.rpo_ms) => {
                 Obstacle::Loss(loss_ms)
             }
-            _ if self.writer().is_some_and(|writer| writer != region && !self.can_fence(writer)) => {
-                Obstacle::NoFence
-            }
+            _ if self.unfenced(region).is_some() => Obstacle::NoFence,
             _ => return None,
         })
     }
@@ -336,20 +404,24 @@ impl<'a> ManagedService<'a> {
                 )
             }
             (Obstacle::NoFence, _) => {
-                format!("Baton cannot make sure that {} takes no writes", self.writer().unwrap_or_default())
+                format!(
+                    "Baton cannot make sure that {} takes no writes",
+                    self.unfenced(region).or(self.writer()).unwrap_or_default()
+                )
             }
+            (Obstacle::Never, _) => format!("{region} has `failover: never`"),
         }
     }
 
     /// The command with which a person removes an obstacle.
     pub fn remedy(&self, region: &str, obstacle: Obstacle) -> String {
         let name = self.name;
-        match (obstacle, self.writer()) {
-            (Obstacle::Loss(_), Some(writer)) if writer == region || self.can_fence(writer) => {
+        match (obstacle, self.unfenced(region)) {
+            (Obstacle::Loss(_), None) => {
                 format!("baton service move {name} --to {region} --accept-loss")
             }
-            (Obstacle::Loss(_) | Obstacle::NoFence, Some(writer)) => {
-                format!("baton service set {name} {writer} inactive --reason \"its host is off\"")
+            (Obstacle::Loss(_) | Obstacle::NoFence, Some(other)) => {
+                format!("baton service set {name} {other} inactive --reason \"its host is off\"")
             }
             (Obstacle::NoAgent, _) => "baton agent list".to_owned(),
             _ => format!("baton service show {name}"),

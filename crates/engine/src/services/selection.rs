@@ -18,6 +18,8 @@ pub(crate) struct Selection<'a> {
     pub(crate) record: &'a ServiceState,
     /// Its `move` also activates another side. That of an active-active service only leaves a region.
     pub(crate) has_successor: bool,
+    /// The regions that the request leaves, with commas.
+    pub(crate) site: &'a str,
     pub(crate) active_runs: &'a BTreeSet<String>,
 }
 
@@ -128,7 +130,7 @@ impl<'a> Selection<'a> {
     }
 
     fn successor(&self, from: &str) -> Result<&'a String, String> {
-        let best = self.records.best_successor(&self.service.about.name, from);
+        let best = self.records.best_successor(&self.service.about.name, from, self.site);
         best.ok_or_else(|| "none of its other regions answers; see `baton region list`".to_owned())
     }
 

@@ -12,7 +12,7 @@ impl Script {
         let mut lines = Vec::new();
         while let Some(lease) = self.state.trusted_lease(words[1]) {
             let (mut seen, permit) = (Observation::default(), lease.permit());
-            seen.keepers = [0, 1].map(|side| {
+            let keepers = lease.sides().iter().map(|side| {
                 let mut status = Status::default();
                 status.keeper.region = lease.regions()[side].clone();
                 (status.permit, status.is_listening) = (permit.cloned(), true);
@@ -30,6 +30,7 @@ impl Script {
                 }
                 words.contains(&&*status.keeper.region).then_some(status)
             });
+            seen.keepers = keepers.collect();
             let holder = permit.and_then(|permit| seen.keepers[permit.holder].as_ref());
             seen.holder_answers = holder.map(|status| status.is_open && !words.contains(&"down"));
             (seen.number, seen.has_successor) = (lease.number(), !words.contains(&"unfit"));

@@ -18,7 +18,7 @@ use crate::leader::keepers;
 use crate::leader::term::CurrentTerm;
 use crate::raft::Cluster;
 
-/// Two reports must fit into one command.
+/// The reports of all sides must fit into one command.
 const MAX_REPORT_BYTES: usize = 16 << 10;
 pub(crate) const MAX_REQUEST_BYTES: usize = 1 << 20;
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(2);

@@ -16,7 +16,7 @@ mod step;
 pub(crate) use automations::{automations, effects, firing};
 pub(crate) use contacts::mark_silent_regions;
 pub(crate) use plans::{plan, template};
-pub(crate) use readiness::{Freshness, ServiceLoss, readiness, service_losses};
+pub(crate) use readiness::{Freshness, ServiceLoss, other_losses, readiness, service_losses};
 pub(crate) use remaining::remaining;
 pub(crate) use run::{archived_summary, events, run, summary};
 pub(crate) use shared::{agents, drain_warnings, locks, regions, resources};

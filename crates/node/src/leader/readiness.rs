@@ -214,7 +214,7 @@ pub(crate) async fn check(term: &LeaderTerm, mut scenarios: Vec<Scenario>, fresh
     Round { results, cost }
 }
 
-fn voters(cluster: &Cluster) -> Vec<Voter> {
+pub(crate) fn voters(cluster: &Cluster) -> Vec<Voter> {
     let voters = cluster.voters();
     // This member has no entry for itself, and counts as able.
     let table = cluster.contacts();

@@ -1,6 +1,6 @@
 //! The keys of a service with `sides`.
 
-use super::Shape::{ByName, Command, Duration, Or, Region, Template, Text, Values};
+use super::Shape::{ByName, Command, Duration, Or, Region, Template, Text, Values, Words};
 use super::native::{DNS_KEY, HAPROXY_KEY, HTTP_KEY, POSTGRES_KEY, SECRET_COMMAND};
 use super::{Object, Shape, key, required};
 
@@ -12,8 +12,9 @@ pub(crate) static SIDE: Object = Object {
     keys: &[
         required("region", Region, "Its region. Each side has another one."),
         required("agent", Text, "The agent on its host, which runs the commands."),
-        key("host", Text, "The address at which the other side reaches it. A service with data needs it."),
+        key("host", Text, "The address at which the other sides reach it. A service with data needs it."),
         key("with", Values, "Values that replace those of the service on this side."),
+        key("failover", Words(&["never"]), "With `never`, the side is only a copy, and never takes over."),
     ],
 };
 
@@ -57,7 +58,7 @@ pub(crate) static COMMANDS: Object = Object {
         key(
             "synchronize",
             ACTION,
-            "It lets commits wait for the copy if `$BATON_COMMITS` is synchronous, and go on if it is alone. `synchronous: true` needs it.",
+            "It lets commits wait for any one of `$BATON_COPIES` if `$BATON_COMMITS` is synchronous, and go on if it is alone. `synchronous: true` needs it.",
         ),
         key("route", ACTION, "It points DNS or a pooler at the primary. It is repeated until it succeeds."),
     ],

@@ -25,9 +25,9 @@ pub(crate) struct MoveArgs {
     /// The services [default: all that --from or --home selects]
     #[arg(value_name = "NAME", required_unless_present_any = ["from", "home"])]
     names: Vec<String>,
-    /// The region that they leave
-    #[arg(long, value_name = "REGION", group = "direction")]
-    from: Option<String>,
+    /// The region that they leave, or all regions of a site
+    #[arg(long, value_name = "REGION,…", group = "direction")]
+    from: Vec<String>,
     /// The region that takes over [default: the first of each service's regions that can]
     #[arg(long, value_name = "REGION", group = "direction")]
     to: Option<String>,
@@ -62,7 +62,7 @@ pub(super) async fn run(arguments: MoveArgs) -> Result<Exit, Failure> {
         return Err(Failure::usage("--stay and --wait-timeout need --wait"));
     }
     let (client, origin) = (change.connection.client()?, change.request.origin()?);
-    let mut options = MoveOptions::default();
+    let (mut options, from) = (MoveOptions::default(), (!from.is_empty()).then(|| from.join(",")));
     (options.services, options.from, options.to, options.home) = (names, from, to, home);
     (options.mode, options.dry_run) = (mode.as_deref().map(Mode::from_name), dry_run);
     options.accept_loss = accept_loss;

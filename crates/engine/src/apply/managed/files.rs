@@ -109,7 +109,8 @@ impl State {
             return self
                 .records()
                 .require_active_regions(new)
-                .and_then(|()| self.records().check_lease_change(name, Some(new)));
+                .and_then(|()| self.records().check_lease_change(name, Some(new)))
+                .and_then(|()| self.records().check_new_sides(new));
         };
         if let Some(writer) =
             service.writer().filter(|writer| !new.regions.iter().any(|region| region == writer))
@@ -136,16 +137,7 @@ impl State {
                 ))
             }
             Some(_) if new.managed.is_none() => self.records().check_lease_change(name, Some(new)),
-            // Until the new keeper is heard, only the old one would renew a timed permit.
-            Some(lease)
-                if lease.timer_ms().is_some()
-                    && lease.regions().iter().any(|region| !new.regions.contains(region)) =>
-            {
-                refuse(format!(
-                    "the lease of `{name}` depends on the side that would be removed; run `baton service pause {name}` first"
-                ))
-            }
-            _ => Ok(()),
+            _ => self.records().check_new_sides(new),
         }
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use baton_lease::Lease;
 use baton_plan::automation::{Kind, NotificationEvent};
-use baton_plan::managed::{COMMITS, DISCARD, FROM, Job, TO};
+use baton_plan::managed::{COMMITS, COPIES, DISCARD, FROM, Job, TO};
 use baton_plan::service::ServiceDefault;
 
 use crate::apply::start::Start;
@@ -116,6 +116,11 @@ impl State {
                 let task = Task { is_automatic: true, ..self.new_task(at, name, *job, region)? };
                 self.start_task(at, &Request::new("", SYSTEM_OPERATOR), name, task, Mode::Ungraceful, salt)?;
             }
+            Order::Await(copies) if !is_stopped => {
+                let task = self.new_task(at, name, Job::Synchronize, service.writer().unwrap_or_default())?;
+                let task = Task { is_automatic: true, copies: copies.iter().cloned().collect(), ..task };
+                self.start_task(at, &Request::new("", SYSTEM_OPERATOR), name, task, Mode::Ungraceful, salt)?;
+            }
             _ => return Err(Rejection::Refused(format!("service `{name}` does not allow {order:?} now"))),
         }
         Ok(())
@@ -153,6 +158,7 @@ impl State {
             is_automatic: false,
             acceptance: None,
             loss_ms: None,
+            copies: Vec::new(),
         })
     }
 
@@ -169,14 +175,15 @@ impl State {
         let record = self.service(name).and_then(|(_, record)| record.managed());
         let side = record.and_then(|record| record.sides.get(&task.side));
         let mut params = BTreeMap::from([(FROM, task.from.as_str()), (TO, task.side.as_str())]);
+        let copies = task.copies.join(",");
         match task.job {
             Job::Follow => params.extend([(
                 DISCARD,
                 if side.is_some_and(|side| side.may_discard) { "all" } else { "announced" },
             )]),
             Job::Synchronize => {
-                let is_alone = side.and_then(|side| side.status.as_ref()?.commits) == Some(Commits::Alone);
-                params.insert(COMMITS, if is_alone { Commits::Synchronous } else { Commits::Alone }.word());
+                let commits = if copies.is_empty() { Commits::Alone } else { Commits::Synchronous };
+                params.extend([(COMMITS, commits.word()), (COPIES, &copies)]);
             }
             _ => {}
         }

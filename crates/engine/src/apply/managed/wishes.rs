@@ -2,6 +2,7 @@
 
 use baton_lease::{Health, Lease};
 use baton_plan::managed::Job;
+use baton_plan::params::is_in_site;
 
 use crate::log::{Answer, Mode, Moment, MoveRequest, MoveResult, Rejection, Reply, Request, ServiceMove};
 use crate::managed::{Acceptance, Role, Standing, Task, Wish};
@@ -59,6 +60,7 @@ impl State {
         &self,
         service: &ManagedService<'_>,
         wanted: &MoveRequest,
+        site: &str,
     ) -> Result<ServiceMove, String> {
         let mut regions = service.file.sides.iter().map(|side| &side.region);
         if let Some(region) =
@@ -69,17 +71,21 @@ impl State {
                 Vec::from_iter(regions.cloned()).join(", ")
             ));
         }
+        let is_left = |region: &str| is_in_site(site, region);
         let to = match (&wanted.to, &wanted.from) {
-            (Some(to), _) => Some(to),
-            (None, Some(from)) => {
-                let others = regions.filter(|region| *region != from);
-                others.min_by_key(|region| {
-                    (service.writer() != Some(region), service.obstacle(region).is_some())
-                })
-            }
-            (None, None) => regions.next(),
+            (Some(to), _) => Some(to.as_str()),
+            (None, Some(_)) => service
+                .writer()
+                .filter(|writer| !is_left(writer))
+                .or_else(|| service.likely_successor(is_left)),
+            (None, None) => regions.next().map(String::as_str),
         };
-        self.plan_managed_move(service, to.ok_or("it has no other side")?, wanted.mode, None)
+        self.plan_managed_move(
+            service,
+            to.ok_or("it has no other side that may take over")?,
+            wanted.mode,
+            None,
+        )
     }
 
     fn plan_managed_move(

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::automation::Kind;
 use baton_plan::managed::Job;
-use baton_plan::params::is_region;
+use baton_plan::params::{is_region, site_regions};
 
 use crate::apply::services::start::{FROM, TO};
 use crate::apply::start::Start;
@@ -21,6 +21,9 @@ use crate::services::selection::Selection;
 use crate::services::standing::Records;
 use crate::state::State;
 
+/// Regions that fall silent within this time have failed together.
+const SITE_LOSS_MS: u64 = 30_000;
+
 impl State {
     /// The moves that a request needs, by tier. One that is under way has its run.
     pub fn plan_moves(&self, wanted: &MoveRequest) -> Result<Vec<ServiceMove>, Rejection> {
@@ -30,36 +33,79 @@ impl State {
         let mut order = Vec::from_iter(self.records().tiers());
         order.retain(|(name, _)| named.is_empty() || named.contains(name));
         order.sort_by_key(|(_, tier)| *tier);
-        let moves = order.into_iter().flat_map(|(name, _)| {
-            self.moves_of(name, wanted, runs.get(name).map_or(&[], Vec::as_slice)).unwrap_or_else(|why| {
-                let (from, to) = (wanted.from.clone(), wanted.to.clone());
-                vec![ServiceMove {
-                    service: name.to_owned(),
+        let site = wanted.from.as_deref().unwrap_or_default();
+        let mut moves = Vec::new();
+        for (name, _) in order {
+            let runs = runs.get(name).map_or(&[][..], Vec::as_slice);
+            for from in self.regions_to_leave(name, wanted.from.as_deref(), runs) {
+                let own = MoveRequest {
+                    services: wanted.services.iter().take(1).cloned().collect(),
                     from,
-                    to,
-                    result: MoveResult::Refused(why),
-                    ..ServiceMove::default()
-                }]
-            })
-        });
-        Ok(moves.collect())
+                    to: wanted.to.clone(),
+                    ..*wanted
+                };
+                moves.extend(self.moves_of(name, (&own, site), runs).unwrap_or_else(|why| {
+                    let (service, from, to) = (name.to_owned(), own.from, own.to);
+                    vec![ServiceMove {
+                        service,
+                        from,
+                        to,
+                        result: MoveResult::Refused(why),
+                        ..ServiceMove::default()
+                    }]
+                }));
+            }
+        }
+        Ok(moves)
+    }
+
+    /// The regions of a site that a service must leave or is leaving, or else the one that it has left last.
+    fn regions_to_leave(&self, name: &str, site: Option<&str>, runs: &[&Run]) -> Vec<Option<String>> {
+        let Some((site, (_, record))) = site.zip(self.service(name)) else { return vec![None] };
+        let moves = Vec::from_iter(runs.iter().filter_map(|run| run.as_move()));
+        let is_left = |region: &&str| match moves.first() {
+            Some(_) => moves.iter().any(|one| one.from.as_deref() == Some(region)),
+            None => record.last_active.contains(*region),
+        };
+        let mut regions = Vec::from_iter(site_regions(site).filter(is_left));
+        let last = self.services.newest_move(name).and_then(|newest| newest.from.as_deref());
+        let rank = |region: &&str| {
+            let is_entered = moves.iter().any(|one| one.to.as_deref() == Some(region));
+            (
+                !is_entered,
+                !record.last_active.contains(*region),
+                last != Some(region),
+                !record.sides.contains_key(*region),
+            )
+        };
+        if regions.is_empty() {
+            regions.extend(site_regions(site).min_by_key(rank));
+        }
+        regions.into_iter().map(|region| Some(region.to_owned())).collect()
     }
 
     fn check_move_request(
         &self,
         MoveRequest { services, from, to, is_home, .. }: &MoveRequest,
     ) -> Result<(), Rejection> {
+        let site = from
+            .iter()
+            .flat_map(|site| site.splitn(if self.rules().manages_services() { usize::MAX } else { 1 }, ','));
         let is_clear = match (from, to) {
             (None, None) => *is_home,
-            _ => !is_home && from != to && (from.is_some() || !services.is_empty()),
+            _ => {
+                !is_home
+                    && site.clone().all(|from| Some(from) != to.as_deref())
+                    && (from.is_some() || !services.is_empty())
+            }
         };
         if !is_clear {
             return Err(Rejection::Invalid(
                 "give services and a region to move them to, or a region to move them from, or move them home; the two regions must differ".into(),
             ));
         }
-        for region in from.iter().chain(to) {
-            if !self.automations.services().any(|service| service.regions.contains(region)) {
+        for region in site.chain(to.as_deref()) {
+            if !self.automations.services().any(|service| service.regions.iter().any(|own| own == region)) {
                 let region = if is_region(region) { region } else { "of that name" };
                 return Err(Rejection::NotFound(format!(
                     "no service has a region {region}; `baton service list` shows their regions"
@@ -81,7 +127,12 @@ impl State {
     }
 
     /// A move cancels and undoes a drill, so it is needed if the record from before that drill calls for it.
-    fn moves_of(&self, name: &str, wanted: &MoveRequest, runs: &[&Run]) -> Result<Vec<ServiceMove>, String> {
+    fn moves_of(
+        &self,
+        name: &str,
+        wanted: (&MoveRequest, &str),
+        runs: &[&Run],
+    ) -> Result<Vec<ServiceMove>, String> {
         let after_undo = self.drill_changing(name).and_then(|drill| {
             let services = self
                 .services
@@ -97,7 +148,7 @@ impl State {
         &self,
         records: Records<'_>,
         name: &str,
-        wanted: &MoveRequest,
+        (wanted, site): (&MoveRequest, &str),
         runs: &[&Run],
     ) -> Result<Vec<ServiceMove>, String> {
         let Some((service, record)) = records.find(name) else { return Ok(Vec::new()) };
@@ -122,7 +173,7 @@ impl State {
                 .any(|change| change.activates && change.service == name)
         });
         let selection =
-            Selection { records: &records, service, record, has_successor, active_runs: &self.active };
+            Selection { records: &records, service, record, has_successor, site, active_runs: &self.active };
         let decided = runs.iter().filter(|run| !run.is_offer());
         let (same, other): (Vec<_>, Vec<_>) =
             decided.filter_map(|run| Some((&run.id, run.as_move()?))).partition(|(_, one)| fits(one));
@@ -141,7 +192,7 @@ impl State {
                 "{run} moves it in another direction; wait for its end, or run `baton run cancel {run}`"
             )),
             None => match records.managed(name) {
-                Some(managed) => Ok(vec![self.select_managed_move(&managed, wanted)?]),
+                Some(managed) => Ok(vec![self.select_managed_move(&managed, wanted, site)?]),
                 None => selection.moves(wanted),
             },
         }
@@ -312,8 +363,21 @@ impl State {
         let lost = from.clone().filter(|from| {
             self.regions().is_gone(from) || self.contacts.is_falling_silent(from, at.stamp.time_ms)
         });
-        let cause = lost.map_or(MoveCause::Request(at.index), MoveCause::Loss);
+        let cause = lost.map_or(MoveCause::Request(at.index), |lost| {
+            self.loss_of_site(at).unwrap_or(MoveCause::Loss(lost))
+        });
         Some(MoveState { service, from, to, cause, wait: None, is_overridden: false })
+    }
+
+    /// The cause of a move that has just begun for a region that is still lost. Regions that fail together are one site.
+    fn loss_of_site(&self, at: Moment) -> Option<MoveCause> {
+        let now_ms = at.stamp.time_ms;
+        let recent = self.active_runs().filter(|run| now_ms < run.started.stamp.time_ms + SITE_LOSS_MS);
+        let is_lost =
+            |region: &str| self.regions().is_gone(region) || self.contacts.is_falling_silent(region, now_ms);
+        let mut causes = recent.filter_map(|run| Some(&run.services.moving()?.cause));
+        let cause = causes.find(|cause| matches!(cause, MoveCause::Loss(region) if is_lost(region)));
+        cause.filter(|_| self.rules().manages_services()).cloned()
     }
 
     /// Begins a move without the services that it needs.

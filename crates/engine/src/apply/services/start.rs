@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use baton_plan::Plan;
+use baton_plan::params::{is_in_site, site_regions};
 use baton_plan::service::{ServiceDefault, ServiceDefaults};
 
 use crate::log::Rejection;
@@ -24,15 +25,29 @@ impl State {
     /// The defaults that a plan and its child plans take from services.
     pub fn service_defaults(&self, plan: &Plan, lost: Option<&str>) -> ServiceDefaults {
         let names = self.plan_and_children(plan).into_iter().flat_map(Plan::services_in_defaults);
-        let defaults = |name: &str| {
-            let mut defaults = self.services.defaults(name, lost);
-            if lost.is_some() && !defaults.contains_key(ServiceDefault::STANDBY) {
-                let successor = self.choose_successor(plan, name, lost);
-                defaults.extend(successor.map(|region| (ServiceDefault::STANDBY.to_owned(), region)));
-            }
-            defaults
-        };
-        names.map(|name| (name.to_owned(), defaults(name))).collect()
+        names.map(|name| (name.to_owned(), self.defaults_of(plan, name, lost))).collect()
+    }
+
+    /// The defaults that a plan takes from one service. Among several standbys, a loss or a managed service chooses one.
+    pub(crate) fn defaults_of(
+        &self,
+        plan: &Plan,
+        name: &str,
+        lost: Option<&str>,
+    ) -> BTreeMap<String, String> {
+        let mut defaults = self.services.defaults(name, lost);
+        if !defaults.contains_key(ServiceDefault::STANDBY) {
+            let successor = match self.records().managed(name) {
+                Some(service) => {
+                    let left =
+                        service.likely_successor(|region| lost.is_some_and(|site| is_in_site(site, region)));
+                    left.or_else(|| service.likely_successor(|_| false)).map(str::to_owned)
+                }
+                None => lost.and_then(|_| self.choose_successor(plan, name, lost)),
+            };
+            defaults.extend(successor.map(|region| (ServiceDefault::STANDBY.to_owned(), region)));
+        }
+        defaults
     }
 
     /// Gives a trigger's plan the successor that the trigger does not name, and that its service cannot supply.
@@ -72,7 +87,7 @@ impl State {
             return None;
         }
         let from = self.services.defaults(name, lost).remove(ServiceDefault::ACTIVE)?;
-        self.records().best_successor(name, &from).cloned()
+        self.records().best_successor(name, &from, lost.unwrap_or_default()).cloned()
     }
 
     pub(crate) fn plan_and_children<'a>(&'a self, plan: &'a Plan) -> Vec<&'a Plan> {
@@ -95,7 +110,7 @@ impl State {
         let mut params = plan.with_service_defaults(given, &self.service_defaults(plan, lost));
         let changes_service =
             || self.plan_and_children(plan).iter().any(|plan| !plan.changed_services().is_empty());
-        if let Some(lost) = lost
+        if let Some(lost) = lost.and_then(|site| site_regions(site).next())
             && plan.params.iter().any(|param| param.name == FROM)
             && changes_service()
         {

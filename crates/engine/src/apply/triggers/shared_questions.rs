@@ -50,14 +50,17 @@ impl State {
             .active_runs()
             .filter_map(|run| run.services.moving())
             .filter(|moving| moving.cause == *cause);
-        if let count @ 2.. = BTreeSet::from_iter(moves.map(|moving| &moving.service)).len() {
+        let moves = Vec::from_iter(moves);
+        if let count @ 2.. = BTreeSet::from_iter(moves.iter().map(|moving| &moving.service)).len() {
             message.reason += &format!(
                 ". This is one of {count} moves; the others send no message for a question of this kind"
             );
             if let MoveCause::Loss(region) = cause {
                 let flag = if *kind == TopicKind::Offer { "" } else { " --dry-run" };
+                let site = BTreeSet::from_iter(moves.iter().filter_map(|moving| moving.from.as_deref()));
+                let site = Vec::from_iter(site).join(",");
                 (message.next, message.region) =
-                    (format!("baton service move --from {region}{flag}"), region.clone());
+                    (format!("baton service move --from {site}{flag}"), region.clone());
             }
         }
         self.send(at, &message, names);

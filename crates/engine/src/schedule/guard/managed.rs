@@ -18,7 +18,7 @@ use crate::services::moves::Wait;
 
 /// How long a step waits for an answer of `status`, or for its copy to catch up.
 const PATIENCE_MS: u64 = 10_000;
-/// How long a promotion waits for the last position of a writer whose host answers.
+/// How long a promotion waits for the last position of a side whose host answers.
 const FINAL_POSITION_MS: u64 = 2000;
 /// An attempt that is taken back, or that its agent cannot start, is made only once more.
 const MAX_ATTEMPTS: usize = 2;
@@ -239,9 +239,15 @@ impl Judge<'_> {
         } else if loss_ms != Some(0) && may_answer && waited_ms < FINAL_POSITION_MS {
             return Err(self.wait(FINAL_POSITION_MS, format!("it waits for the last position of {from}")));
         }
+        if self.task.is_automatic
+            && waited_ms < FINAL_POSITION_MS
+            && let Some(other) = self.better_copy()
+        {
+            return Err(self.wait(FINAL_POSITION_MS, format!("{other} may have more data")));
+        }
         // A keeper that has just died still counts as heard. Only a person could take the permit back from it.
         let confirms = |lease: &Lease, own| match lease.permit() {
-            None => Progress::Blocked(1 - own),
+            None => lease.ending(own),
             Some(_) if lease.has_confirmed(own) => Progress::Done,
             Some(_) => Progress::Pending,
         };
@@ -250,6 +256,20 @@ impl Judge<'_> {
         require(self.role(side)? == Role::Standby, || {
             Verdict::Done(format!("{side} is a primary already").into())
         })
+    }
+
+    /// A copy that has not answered since the fence, or to which the pilot is about to move instead.
+    fn better_copy(&self) -> Option<&str> {
+        let (service, Task { from, side, .. }) = (&self.service, self.task);
+        let sides =
+            service.record.sides.iter().filter(|(region, _)| from != side && ![from, side].contains(region));
+        let mut better = sides.filter(|(region, own)| match service.obstacle(region) {
+            Some(Obstacle::NoAnswer) => {
+                own.standing == Standing::Copy && own.failure.is_none() && service.has_keeper(region)
+            }
+            obstacle => obstacle.is_none() && service.rank(region) < service.rank(side),
+        });
+        better.next().map(|(region, _)| region.as_str())
     }
 
     fn follow(&self) -> Result<(), Verdict> {

@@ -26,7 +26,7 @@ impl Transition<'_> {
         {
             return Some(question);
         }
-        let (mut next, other) = (lease.clone(), 1 - own);
+        let (mut next, other) = (lease.clone(), lease.rival(own)?);
         next.claim(own, self.now_ms());
         if self.is_switched_off(service, &lease.regions()[other]) {
             next.note_power_off(other, self.now_ms());

@@ -6,6 +6,7 @@ use baton_api::{ListMovesRequest, MoveList, MoveServicesRequest, MoveView};
 use baton_engine::command::{MoveRequest, MoveResult, ServiceMove};
 use baton_engine::{Answer, Batch, Command, State};
 use baton_identity::accept::Caller;
+use baton_plan::params::tidy_site;
 use baton_plan::since;
 use baton_storage::log::random_id;
 use tonic::Status;
@@ -36,6 +37,7 @@ impl OperatorService {
         let MoveServicesRequest { request_id, operator, services, from, to, home, mode, dry_run } = request;
         let [from, to, mode] =
             [from, to, mode].map(|text| (!text.is_empty()).then(|| text.trim().to_lowercase()));
+        let from = from.as_deref().map(tidy_site);
         let mode = mode.as_deref().map(convert::mode).transpose().map_err(Status::invalid_argument)?;
         let wanted = MoveRequest { services, from, to, is_home: home, mode };
         let is_allowed = |plan: Option<&str>| self.require_role(caller, "operator", plan).is_ok();

@@ -5,28 +5,33 @@ use std::collections::{BTreeMap, BTreeSet};
 use baton_api::{self as api, GetReadinessRequest};
 use baton_engine::State;
 use baton_engine::plans::PlanKind;
-use baton_engine::readiness::{CheckResult, Scenario, Survey};
+use baton_engine::readiness::{CheckResult, Scenario, Survey, Voter};
 use baton_identity::accept::Caller;
-use baton_plan::params::is_region;
+use baton_plan::params::{is_region, site_regions, tidy_site};
 use baton_plan::ready::NO_REGION;
 use tonic::Status;
 
 use super::{Handled, OperatorService, format_regions, known_regions, no_plan};
 use crate::clock::wall_ms;
 use crate::grpc::{convert, view};
-use crate::leader::readiness::{MAX_PLANS, check};
+use crate::leader::readiness::{MAX_PLANS, check, voters};
 
 impl OperatorService {
     pub(super) async fn handle_get_readiness(
         &self,
-        request: GetReadinessRequest,
+        mut request: GetReadinessRequest,
         caller: &Caller,
     ) -> Handled<api::ReadinessList> {
-        let members = self.cluster.member_regions();
+        let (members, voters) = (self.cluster.member_regions(), voters(&self.cluster));
+        let takeover_ms = self.cluster.takeover_ms();
+        request.if_lost = tidy_site(&request.if_lost);
         self.revision(request.stale).await?;
         let (surveys, losses) = self.cluster.read(|state| {
-            check_region(&request.if_lost, &known_regions(state, &members))?;
-            let losses = select_services(state, &request);
+            let known = known_regions(state, &members);
+            if !["", NO_REGION].contains(&request.if_lost.as_str()) {
+                site_regions(&request.if_lost).try_for_each(|region| check_region(region, &known))?;
+            }
+            let losses = select_services(state, &request, &voters, takeover_ms);
             let mut surveys = select_plans(state, &request)?;
             // A plan that needs to be told which region to leave is covered by its services.
             let recoveries = || losses.iter().filter_map(|loss| loss.recovery.as_ref());
@@ -70,7 +75,7 @@ impl OperatorService {
 
 /// Refuses a misspelt region, whose loss every plan would survive.
 fn check_region(if_lost: &str, regions: &BTreeSet<&str>) -> Result<(), Status> {
-    if if_lost.is_empty() || if_lost == NO_REGION || regions.contains(if_lost) {
+    if regions.contains(if_lost) {
         return Ok(());
     }
     if !is_region(if_lost) {
@@ -85,10 +90,21 @@ fn check_region(if_lost: &str, regions: &BTreeSet<&str>) -> Result<(), Status> {
 }
 
 /// The services of a request, which has none if it is about plans and their parameters.
-fn select_services(state: &State, request: &GetReadinessRequest) -> Vec<view::ServiceLoss> {
+fn select_services(
+    state: &State,
+    request: &GetReadinessRequest,
+    voters: &[Voter],
+    takeover_ms: u64,
+) -> Vec<view::ServiceLoss> {
     let names = state.service_names().filter(|_| request.plan.is_empty() && request.params.is_empty());
-    let losses = names.flat_map(|name| view::service_losses(state, name));
-    losses.filter(|loss| request.if_lost.is_empty() || loss.concerns(&request.if_lost)).collect()
+    let site = Some(request.if_lost.as_str()).filter(|site| !site.is_empty());
+    let losses = names.flat_map(|name| {
+        let others = view::other_losses(state, name, site, |site| {
+            state.risks_of_loss(name, site, voters, takeover_ms)
+        });
+        view::service_losses(state, name, site).into_iter().chain(others)
+    });
+    losses.collect()
 }
 
 /// The plans of a request. Without a name, each plan gets those of the parameters that it has.
@@ -106,7 +122,14 @@ fn select_plans(state: &State, request: &GetReadinessRequest) -> Result<Vec<Surv
     }
     let mut surveys = Vec::new();
     for (name, history) in state.plans.iter().filter(|(name, _)| PlanKind::of(name) == PlanKind::Registered) {
-        if let Some(version) = history.version(None).filter(|version| version.plan.wants_readiness()) {
+        // The rows of a managed service answer for the loss of any region.
+        let is_covered = !if_lost.is_empty()
+            && if_lost != NO_REGION
+            && params.is_empty()
+            && state.owner_of_plan(name).is_some();
+        if let Some(version) =
+            history.version(None).filter(|version| version.plan.wants_readiness() && !is_covered)
+        {
             let mut own = params.clone();
             own.retain(|name, _| version.plan.params.iter().any(|param| param.name == *name));
             surveys.push(begin(name, own)?);

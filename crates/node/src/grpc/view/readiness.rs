@@ -5,36 +5,79 @@ use std::collections::BTreeMap;
 use baton_api as api;
 use baton_engine::State;
 use baton_engine::data::{CopyProblem, DataLoss, DataRisk};
+use baton_engine::managed::Health;
 use baton_engine::readiness::{CheckResult, Problem, Scenario, Survey};
 use baton_engine::retention::DAY_MS;
+use baton_plan::params::is_in_site;
+use baton_plan::ready::NO_REGION;
+
+use crate::clock::wall_ms;
 
 const MAX_BACKUP_AGE_DAYS: u64 = 1;
 const MAX_SUCCESS_AGE_DAYS: u64 = 90;
 const MAX_VERSION_AGE_DAYS: u64 = 365;
 
-/// A service with a region in which it is active, and the recovery from its loss. Without a region, it is active nowhere.
+/// A service with a site that it could lose, and the recovery from that. Without a site, it is active nowhere.
 pub(crate) struct ServiceLoss {
     service: String,
     region: Option<String>,
     pub(crate) recovery: Option<Survey>,
+    /// What could stop it, if it needs no recovery because its primary is elsewhere.
+    risks: Option<Vec<Problem>>,
 }
 
-/// The losses that a service could suffer now.
-pub(crate) fn service_losses(state: &State, name: &str) -> Vec<ServiceLoss> {
-    let loss = |region, recovery| ServiceLoss { service: name.to_owned(), region, recovery };
-    let losses = state.recoveries(name).into_iter().map(|(region, recovery)| {
-        loss(Some(region), recovery.and_then(|scenario| state.begin_survey(&scenario).ok()))
+/// The losses of the regions in which a service is active, or of those in this site.
+pub(crate) fn service_losses(state: &State, name: &str, site: Option<&str>) -> Vec<ServiceLoss> {
+    let loss = |region, recovery| ServiceLoss { service: name.to_owned(), region, recovery, risks: None };
+    let recoveries = state.recoveries(name);
+    if recoveries.is_empty() {
+        return vec![loss(None, None)];
+    }
+    let losses =
+        recoveries.into_iter().filter(|(region, _)| site.is_none_or(|site| is_in_site(site, region)));
+    let losses = losses.map(|(region, recovery)| {
+        let recovery = site.map_or(recovery, |site| state.recovery_within(name, &region, site));
+        loss(
+            Some(site.map_or(region, str::to_owned)),
+            recovery.and_then(|scenario| state.begin_survey(&scenario).ok()),
+        )
     });
-    let losses: Vec<_> = losses.collect();
-    if losses.is_empty() { vec![loss(None, None)] } else { losses }
+    losses.collect()
+}
+
+/// The losses that leave a managed service its primary: those of its other sides, or that of this site.
+pub(crate) fn other_losses(
+    state: &State,
+    name: &str,
+    site: Option<&str>,
+    risks: impl Fn(&str) -> Vec<Problem>,
+) -> Vec<ServiceLoss> {
+    let now = state.stamp_at(wall_ms());
+    let Some((service, writer)) =
+        state.managed(name, now).and_then(|service| service.writer().map(|writer| (service, writer)))
+    else {
+        return Vec::new();
+    };
+    let decision = baton_pilot::decide(state, name, now)
+        .filter(|one| matches!(one.health, Health::Down | Health::Unknown));
+    let outage = decision.and_then(|decision| decision.problems.into_iter().next());
+    let sites = site.map_or_else(
+        || service.file.sides.iter().map(|side| side.region.as_str()).collect(),
+        |site| vec![site],
+    );
+    let losses =
+        sites.into_iter().filter(|site| *site != NO_REGION && !is_in_site(site, writer)).map(|site| {
+            ServiceLoss {
+                service: name.to_owned(),
+                region: Some(site.to_owned()),
+                recovery: None,
+                risks: Some(outage.iter().cloned().chain(risks(site)).collect()),
+            }
+        });
+    losses.collect()
 }
 
 impl ServiceLoss {
-    /// Whether it is about the loss of this region. One without a region concerns all.
-    pub(crate) fn concerns(&self, region: &str) -> bool {
-        self.region.as_ref().is_none_or(|own| own == region)
-    }
-
     /// `result` has the result for a survey.
     fn view(
         &self,
@@ -42,7 +85,20 @@ impl ServiceLoss {
         result: impl Fn(&Survey) -> CheckResult,
         now_wall_ms: i64,
     ) -> api::PlanReadiness {
-        let ServiceLoss { service, region, recovery } = self;
+        let ServiceLoss { service, region, recovery, risks } = self;
+        if let Some(risks) = risks {
+            let writer = state.managed(service, state.stamp).and_then(|service| service.writer());
+            return api::PlanReadiness {
+                if_lost: region.clone().unwrap_or_default(),
+                ready: Some(risks.is_empty()),
+                loss: Vec::from_iter(
+                    writer.and_then(|writer| state.managed_loss(service, writer, now_wall_ms)).map(loss),
+                ),
+                problems: risks.iter().cloned().map(problem).collect(),
+                checked_at_ms: now_wall_ms,
+                ..api::PlanReadiness::default()
+            };
+        }
         let missing = state.missing_parts(service).into_iter().map(problem);
         if let Some(survey) = recovery {
             let mut view = plan(state, survey, result(survey), now_wall_ms);
@@ -77,7 +133,7 @@ pub(super) fn recoveries(
         let view = loss.view(state, |survey| recorded(state, survey), now_wall_ms);
         Some((loss.region?, view))
     };
-    service_losses(state, name).into_iter().filter_map(view).collect()
+    service_losses(state, name, None).into_iter().filter_map(view).collect()
 }
 
 /// What a request knows about the age of a recorded result.

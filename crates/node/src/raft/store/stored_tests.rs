@@ -519,13 +519,14 @@ fn write_log(version: u32) -> Writer {
             writer.register_automation(LEASED);
             let mut seen = baton_lease::Observation::default();
             seen.number = writer.state.leases().next().expect("a lease").1.number();
-            seen.keepers = ["east", "west"].map(|region| {
+            let keepers = ["east", "west"].map(|region| {
                 let mut status = baton_lease::Status::default();
                 (status.keeper.region, status.is_listening) = (region.into(), true);
                 status.protected.push(([10, 0, 1, 7], 6379).into());
                 status.opening = Some(baton_lease::Opening::new("ana".into(), "alone".into(), 7));
                 Some(status)
             });
+            seen.keepers = keepers.into_iter().collect();
             let observe =
                 Command::ObserveLease { service: "cache".into(), seen: seen.into(), closed_for_ms: 3 };
             writer.apply(observe).expect("the first permit is issued");

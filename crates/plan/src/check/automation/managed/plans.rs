@@ -3,7 +3,7 @@
 use super::verbs::{Verbs, as_probe, with_variables};
 use crate::automation::About;
 use crate::check::step_template;
-use crate::managed::{COMMITS, DISCARD, FROM, Job, ManagedSide, TO, Verb};
+use crate::managed::{COMMITS, COPIES, DISCARD, FROM, Job, ManagedSide, SIDES, TO, Verb, list_regions};
 use crate::plan::step::substitute_params;
 use crate::plan::{
     Action, AgentChoice, Binding, Param, ParamKind, Plan, Probe, Setting, Step, Uses, Variant, Work,
@@ -57,7 +57,7 @@ impl Generator<'_> {
     fn plan(&self, job: Job, verbs: &[Verb], description: &str) -> Option<Plan> {
         let mut steps = Vec::from_iter(verbs.iter().filter_map(|verb| self.step(job, *verb)));
         (1..steps.len()).for_each(|index| steps[index].needs = vec![index - 1]);
-        let is_checked = job == Job::Move && self.sides.len() == 2;
+        let is_checked = job == Job::Move && self.sides.len() > 1;
         let plan = Plan {
             name: job.plan(&self.about.name),
             owner: self.about.owner.clone(),
@@ -93,7 +93,9 @@ impl Generator<'_> {
             }));
         match job {
             Job::Follow => params.push(Param::new(DISCARD, ParamKind::String)),
-            Job::Synchronize => params.push(Param::new(COMMITS, ParamKind::String)),
+            Job::Synchronize => {
+                params.extend([COMMITS, COPIES].map(|name| Param::new(name, ParamKind::String)))
+            }
             _ => {}
         }
         for name in self.differing() {
@@ -116,6 +118,7 @@ impl Generator<'_> {
     fn value(&self, name: &str, end: &str) -> Template {
         match name {
             "region" => param(end),
+            SIDES => Template::literal(list_regions(self.sides)),
             _ if self.differing().any(|own| own == name) => param(&format!("{name}-of-{end}")),
             _ => Template::literal(self.sides[0].values.get(name).cloned().unwrap_or_default()),
         }
@@ -208,7 +211,7 @@ impl Generator<'_> {
             let value = match name.split_once('-') {
                 Some(("primary", own @ ("host" | "port"))) => self.value(own, primary),
                 Some(("standby", own @ ("host" | "port"))) => self.value(own, standby),
-                _ if name == DISCARD || name == COMMITS => param(name),
+                _ if [DISCARD, COMMITS, COPIES].contains(&name.as_str()) => param(name),
                 _ => self.value(name, place),
             };
             Binding { name: name.clone(), kind: *kind, value }

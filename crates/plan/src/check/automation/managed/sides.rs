@@ -1,15 +1,16 @@
 //! Reads `sides` and `with`. All sides get values of the same names.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
 use super::drivers::Driver;
 use crate::check::automation::dataset::region;
 use crate::check::field::{Field, all_valid, optional};
 use crate::check::fields::Fields;
-use crate::check::values::{invalid_name, is_name, read_flag, read_integer, read_scalar};
+use crate::check::values::{invalid_name, is_name, read_flag, read_integer, read_keyword, read_scalar};
 use crate::fault::shortened;
 use crate::keys::SIDE;
-use crate::managed::{COMMITS, DISCARD, ManagedSide};
+use crate::managed::{COMMITS, COPIES, DISCARD, ManagedSide, SIDES};
 use crate::nearest::suggestion;
 use crate::plan::ParamKind;
 use crate::stored::NEWEST;
@@ -17,9 +18,21 @@ use crate::stored::NEWEST;
 type Values = BTreeMap<String, String>;
 
 /// The names of the values that Baton gives to each verb.
-pub(super) const GIVEN: [&str; 8] =
-    ["region", "host", "primary-host", "primary-port", "standby-host", "standby-port", DISCARD, COMMITS];
+pub(super) const GIVEN: [&str; 10] = [
+    "region",
+    "host",
+    "primary-host",
+    "primary-port",
+    "standby-host",
+    "standby-port",
+    DISCARD,
+    COMMITS,
+    COPIES,
+    SIDES,
+];
 const MAX_SIDES: usize = 7;
+/// Parameters and replication slots are named after regions.
+const MAX_REGION_BYTES: usize = 40;
 const MAX_VALUES: usize = 64;
 const MAX_VALUE_BYTES: usize = 4096;
 
@@ -30,20 +43,16 @@ pub(super) fn read(fields: &Fields<'_>, driver: Option<&Driver>, has_data: bool)
         return None;
     };
     let items = field.read_items(example);
-    match items.len() {
-        2 => {}
-        _ if !field.is_list() => return None,
-        count if has_data => {
-            return field.refuse(
-                format!("a service with data has two sides, and this one has {count}"),
-                "list two sides",
-            );
-        }
-        1..=MAX_SIDES => {}
-        count => {
-            return field
-                .refuse(format!("a service has 1 to {MAX_SIDES} sides, and this one has {count}"), example);
-        }
+    let (count, least) = (items.len(), if has_data { 2 } else { 1 });
+    if !field.is_list() {
+        return None;
+    } else if !(least..=MAX_SIDES).contains(&count) {
+        let kind = if has_data { " with data" } else { "" };
+        let help = if count < least { example } else { "remove a side" };
+        return field.refuse(
+            format!("a service{kind} has {least} to {MAX_SIDES} sides, and this one has {count}"),
+            help,
+        );
     }
     let defaults = driver.iter().flat_map(|driver| &driver.params);
     let mut shared: Values =
@@ -51,8 +60,12 @@ pub(super) fn read(fields: &Fields<'_>, driver: Option<&Driver>, has_data: bool)
     shared.extend(optional(fields.get("with").map(|with| values(with, driver)))?.unwrap_or_default());
     let mut sides = all_valid(items.iter().map(|item| side(*item, &shared, driver, has_data)))?;
     for (index, (side, item)) in sides.iter().zip(&items).enumerate() {
-        let address =
-            |side: &ManagedSide| (side.values.get("host").cloned(), side.values.get("port").cloned());
+        if index == 0 && !side.may_take_over {
+            return item.refuse(
+                "the first side is home, so it cannot have `failover: never`",
+                "list this side later",
+            );
+        }
         for earlier in &sides[..index] {
             if earlier.region == side.region {
                 return item.refuse(
@@ -64,10 +77,10 @@ pub(super) fn read(fields: &Fields<'_>, driver: Option<&Driver>, has_data: bool)
                     format!("two sides have the agent {}", shortened(&side.agent)),
                     "name the agent on each side's host",
                 );
-            } else if has_data && address(earlier) == address(side) {
+            } else if has_data && share_host(earlier, side) {
                 return item.refuse(
-                    "two sides have the same host and port",
-                    "each side must be a server of its own",
+                    format!("{} and {} have the same host", earlier.region, side.region),
+                    "give each side a host of its own; only on loopback is another port enough",
                 );
             }
         }
@@ -80,9 +93,24 @@ pub(super) fn read(fields: &Fields<'_>, driver: Option<&Driver>, has_data: bool)
     Some(sides)
 }
 
+/// Sides on one host would fail together. Loopback is for experiments.
+fn share_host(one: &ManagedSide, other: &ManagedSide) -> bool {
+    let Some(((host, port), (other_host, other_port))) = one.address().zip(other.address()) else {
+        return false;
+    };
+    let ip = host.parse::<IpAddr>().ok();
+    let is_same = host.eq_ignore_ascii_case(other_host) || ip.is_some() && ip == other_host.parse().ok();
+    is_same && (port == other_port || host != "localhost" && !ip.is_some_and(|ip| ip.is_loopback()))
+}
+
 fn side(field: Field<'_>, shared: &Values, driver: Option<&Driver>, has_data: bool) -> Option<ManagedSide> {
     let fields = field.fields(&SIDE)?;
-    let region = fields.get("region").and_then(region);
+    let region = fields.get("region").and_then(|field| match region(field)? {
+        long if long.len() > MAX_REGION_BYTES => field
+            .refuse(format!("the region of a side has at most {MAX_REGION_BYTES} characters"), "shorten it"),
+        region => Some(region),
+    });
+    let never = optional(fields.get("failover").map(|field| read_keyword(field, &[("never", ())])));
     let agent = fields.get("agent").and_then(|field| word(field, "the name of an agent", "._-"));
     let host = optional(fields.get("host").map(|field| word(field, "a host name or an address", "._-:")));
     let own = optional(fields.get("with").map(|with| values(with, driver)));
@@ -97,14 +125,14 @@ fn side(field: Field<'_>, shared: &Values, driver: Option<&Driver>, has_data: bo
     }
     if has_data && !fields.has("host") {
         return field
-            .refuse("the side has no `host`", "add `host`: the address at which the other side reaches it");
+            .refuse("the side has no `host`", "add `host`: the address at which the other sides reach it");
     } else if has_data && !values.contains_key("port") {
         return field.refuse(
             "the side has no `port`, which its keeper must protect",
             "add `with: {port: …}` to the service",
         );
     }
-    Some(ManagedSide { region: region?, agent: agent?, values })
+    Some(ManagedSide { region: region?, agent: agent?, values, may_take_over: never?.is_none() })
 }
 
 /// A text of letters, digits and these signs. It cannot be taken for a flag.

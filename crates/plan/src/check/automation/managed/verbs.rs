@@ -11,7 +11,7 @@ use crate::check::step_template;
 use crate::document::{Key, Node, Position, Value};
 use crate::fault::Fault;
 use crate::keys::{COMMANDS, SECRET_COMMAND, STEP_TEMPLATE, VERB};
-use crate::managed::{COMMITS, DISCARD, ManagedSide};
+use crate::managed::{COMMITS, COPIES, DISCARD, ManagedSide, SIDES};
 use crate::plan::{Action, Command, Probe};
 use crate::problem::Problem;
 use crate::reference::{Reference, Template};
@@ -19,7 +19,7 @@ use crate::review;
 use crate::template::StepTemplate;
 
 /// The parameters that `status` gets beside the values of its side.
-const OF_STATUS: [&str; 3] = ["region", "primary-host", "primary-port"];
+const OF_STATUS: [&str; 4] = ["region", SIDES, "primary-host", "primary-port"];
 
 /// The verbs of a service, by name.
 pub(super) struct Verbs(BTreeMap<&'static str, StepTemplate>);
@@ -181,7 +181,7 @@ fn as_template(name: &str, verb: &Node, sides: &[ManagedSide]) -> Node {
     spec.push(entry("idempotent", node(Value::Bool(only_reads, only_reads.to_string()))));
     let given: &[&str] = match name {
         "follow" => &[DISCARD],
-        "synchronize" => &[COMMITS],
+        "synchronize" => &[COMMITS, COPIES],
         "prepare" | "route" => &["standby-host", "standby-port"],
         _ => &[],
     };
