@@ -109,7 +109,7 @@ def play(story: Story, system: str, patience_s: float, layout: Layout, world: Wo
     timeline += [(one.acknowledged, f"{one.side} acknowledges {one.row}") for one in pair.writes(began)]
     write_file("story.log", "".join(f"{at - began:7.2f} {what}\n" for at, what in sorted(timeline)))
     world.keeps_logs = True
-    print("has recovered" if outcome.has_recovered() else "has not recovered")
+    print("has recovered" if outcome.has_recovered() else "has not recovered", outcome)
     return outcome
 
 

@@ -124,6 +124,30 @@ def seven(shop: Shop) -> None:
     shop.await_whole("east-a", *(region for region in SEVEN if region != "east-a"))
 
 
+@group.trial(REGIONS, "wal_log_hints=on")
+def copy_is_ahead(shop: Shop) -> None:
+    """North crashes with writes that the next primary lacks, and its control file does not know their timeline."""
+    shop.keep(*REGIONS)
+    shop.apply(*REGIONS)
+    shop.await_whole(*REGIONS)
+    shop.cluster.baton("service", "move", "shop", "--to", "west", "--wait")
+    shop.await_whole("west", "east", "north")
+    shop.world.drop("west", "east")
+    shop.client.await_writes(10)
+    shop.client.await_rows(shop.servers["north"])
+    shop.world.kill("agent", "north")
+    shop.servers["north"].kill()
+    shop.world.kill("keeper", "west")
+    shop.world.kill("agent", "west")
+    shop.servers["west"].kill()
+    shop.world.heal("west")
+    shop.await_copies("east")
+    shop.world.spawn("agent", "north")
+    shop.await_copies("east", "north")
+    assert "failed" not in shop.cluster.baton("run", "list", "--plan", "shop-follow")
+    assert shop.client.lost(shop.servers["north"]) == shop.client.lost(shop.servers["east"]) != []
+
+
 @group.trial()
 def log_is_limited(shop: Shop) -> None:
     shop.keep(*REGIONS)

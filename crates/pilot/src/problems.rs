@@ -398,6 +398,22 @@ fn while_serving(facts: &Facts<'_>) -> Vec<Finding> {
             show(facts),
         ));
     }
+    if facts.others().next().is_some() && !facts.others().any(|region| service.may_take_over(region)) {
+        all.push(finding(
+            false,
+            format!("{name} could not fail over, because all other sides have `failover: never`"),
+            "baton apply FILE",
+        ));
+    }
+    if let Some(other) =
+        service.file.beside.as_ref().filter(|_| facts.missing_need().is_none() && facts.beside().is_none())
+    {
+        all.push(finding(
+            false,
+            format!("{name} has no side in the region in which {other} serves"),
+            "baton apply FILE",
+        ));
+    }
     if facts.commits() == Some(Commits::Alone) {
         all.push(finding(false, format!("the commits of {name} wait for no copy"), show(facts)));
     }
@@ -413,7 +429,7 @@ fn while_serving(facts: &Facts<'_>) -> Vec<Finding> {
     );
     if facts.is_flapping() {
         let text = format!(
-            "{name} has failed over three times in ten minutes. It moves again only from a primary that is stopped or closed"
+            "{name} has failed over three times in ten minutes. Until the first of them is ten minutes old, it moves only from a primary that is stopped or closed"
         );
         all.push(finding(true, text, format!("baton run list --plan {}", Job::Move.plan(name))));
     }

@@ -135,7 +135,7 @@ impl World {
         if setting.sides() > 2 {
             world.wait(HISTORY_MS / 2);
             world.hosts[2].is_cut = true;
-            world.wait(5 * TICK_MS);
+            world.wait(6 * TICK_MS);
             world.hosts[2].is_cut = false;
         }
         world.wait(HISTORY_MS);

@@ -26,7 +26,9 @@ make_directory() {
 # Sets `fork` to the byte at which the primary left this server's timeline, and `first` to the first byte that it needs to follow.
 compare_histories() {
   state=$(control 'Database cluster state') checkpoint=$(lsn_bytes "$(control 'Latest checkpoint location')")
-  own_timeline=$({ control "Latest checkpoint's TimeLineID"; control "Min recovery ending loc's timeline"; } | sort -n | tail -n 1)
+  # After a crash, the control file of a standby may not know the timeline that it has received last.
+  own_timeline=$({ control "Latest checkpoint's TimeLineID"; control "Min recovery ending loc's timeline"
+    log_files | while read -r _ name; do echo $((0x${name%????????????????})); done; } | sort -n | tail -n 1)
   history=$(printf 'pg_wal/%08X.history' "$timeline")
   forks=$(ask "SELECT pg_read_file(:'a', 0, 1000000, true)" "$history")
   fork=$(echo "$forks" | awk -v own="$own_timeline" '$1 == own { print $2 }')
@@ -97,7 +99,7 @@ rewind() {
   [ "$own_timeline" != "$timeline" ] && [ "$(control 'wal_log_hints setting')$(control 'Data page checksum version')" != off0 ] || return
   # A crashed server recovers as a standby. pg_rewind would recover it as a primary, and recycle the log that it needs.
   case $state in "shut down"*) ;; *)
-    start_directly "-c primary_conninfo= -c restore_command= -c wal_keep_size=1000TB -c recovery_target_timeline=current -c hot_standby=on" &&
+    start_directly "-c primary_conninfo= -c restore_command= -c wal_keep_size=1000TB -c recovery_target_timeline=$own_timeline -c hot_standby=on" &&
       as "$bin/pg_ctl" stop -w -t 3000 -m fast -D "$data" || return ;;
   esac
   # Until its next checkpoint, a promoted server names its old timeline, and pg_rewind would find nothing to do.
@@ -108,7 +110,9 @@ rewind() {
     as "$bin/pg_rewind" "$flag" --target-pgdata="$data" --source-server="$primary dbname=postgres" 2>&1 || return
   done
   # The recovery begins at the last common checkpoint.
-  begin=$(sed -n 's/^START WAL LOCATION: \(.*\) (file \(.*\))/\1 \2/p' "$data/backup_label" 2>/dev/null) || return 0
+  begin=$(sed -n 's/^START WAL LOCATION: \(.*\) (file \(.*\))/\1 \2/p' "$data/backup_label" 2>/dev/null) ||
+    # pg_rewind has found nothing to do. It overlooks log that the server has not replayed yet.
+    { end=$(end_of_log); [ "$fork" = 0 ] || [ "${end:-0}" -le "$fork" ]; return; }
   [ -f "$data/pg_wal/${begin#* }" ] || primary_has_log "$(lsn_bytes "${begin% *}")"
 }
 
@@ -250,13 +254,13 @@ follows_already() {
 }
 
 await_streaming() {
-  last='' still=0
+  last='' changed=$(date +%s)
   while :; do
     progress=$(ask "SELECT state, flush_lsn FROM pg_stat_replication WHERE application_name = :'a' AND backend_start > :'b' AND flush_lsn IS NOT NULL" "$name" "$1")
     case $progress in *streaming*) return ;; esac
     progress=$(echo "$progress"; server_processes | grep -o 'recovering [0-9A-F]*' || :)
-    if [ -z "$progress" ] || [ "$progress" = "$last" ]; then still=$((still + 1)); else last=$progress still=0; fi
-    server_runs && [ "$still" -lt 600 ] || { tail -n 5 "$log" >&2 || :; fail "the server does not stream from $host:$port; read its log, or empty $data for a new copy"; }
+    case $last in *"|$progress|"*) ;; *) last=$(printf %s "$last|$progress|" | tail -c 1000) changed=$(date +%s) ;; esac
+    server_runs && [ "$(date +%s)" -lt $((changed + 90)) ] || { tail -n 5 "$log" >&2 || :; fail "the server does not stream from $host:$port; read its log, or empty $data for a new copy"; }
     sleep 0.1
   done
 }

@@ -115,7 +115,7 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
         Command::Resume(PauseArgs { name, reason, change }) => {
             let (client, origin) = (change.connection.client()?, change.request.origin()?);
             let result = client.resume_service(&name, &reason.unwrap_or_default(), &origin).await?;
-            output::print(&Changed::of(result, "is not paused".to_owned()), change.output)
+            output::print(&Changed::of(result, "is resumed".to_owned()), change.output)
         }
         Command::Discard(DiscardArgs { name, region, reason, change }) => {
             let (client, origin) = (change.connection.client()?, change.request.origin()?);

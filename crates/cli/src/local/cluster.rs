@@ -121,7 +121,8 @@ impl Cluster {
         {
             for side in local_sides(service) {
                 // A keeper that somebody else has started may only be away.
-                let is_new = lease.permit == 0
+                let is_new = (lease.permit == 0
+                    || local_sides(service).iter().any(|side| self.layout.has_kept(side)))
                     && lease.keepers.get(&side.region).is_some_and(|state| state == "missing");
                 let is_own = |process: &Process| {
                     let Member { role, region, .. } = process.member();

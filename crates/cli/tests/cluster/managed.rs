@@ -111,3 +111,21 @@ fn a_start_that_hangs_is_ended_once_another_side_serves() {
     let running = || cluster.baton(&["run", "list", "--status", "running", "-o", "name"]).success().stdout;
     cluster.wait_until("the end of the start", || running().is_empty());
 }
+
+#[test]
+fn a_service_leaves_a_site_together_with_the_one_beside_it() {
+    let cluster = Cluster::start(&[("e1", "east"), ("n1", "near"), ("w1", "west")], SHORT_LEASES);
+    let web = service_file(&cluster).replace("{region: west,", "{region: near, agent: n1}, {region: west,");
+    let app = web
+        .replace("name: web", "name: app")
+        .replace("server-", "app-")
+        .replace("failover:", "beside: web\n  failover:");
+    cluster.register("service", "web", &web);
+    cluster.register("service", "app", &app);
+    let serves = || cluster.json(&["service", "show", "app"])["health"] == "serving";
+    cluster.wait_until("the application", || cluster.path("app-east").exists() && serves());
+
+    cluster.baton(&["service", "move", "--from", "east,near", "--wait"]).success();
+    assert!(cluster.path("server-west").exists() && cluster.path("app-west").exists());
+    assert!(!cluster.path("server-near").exists() && !cluster.path("app-near").exists());
+}

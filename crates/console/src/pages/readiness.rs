@@ -134,8 +134,15 @@ pub(super) fn plan_row(plan: &PlanReadiness) -> [Markup; 5] {
         Some(false) => Badge::new("bad", "risk", "no"),
         None => Badge::new("you", "risk", "unknown"),
     };
-    let losses: Vec<_> =
-        plan.loss.iter().map(|loss| format!("{}: {}", loss.data, data_loss(loss.ms))).collect();
+    let losses: Vec<_> = plan
+        .loss
+        .iter()
+        .map(|loss| {
+            let is_one_of_several = plan.loss.iter().filter(|other| other.data == loss.data).count() > 1;
+            let place = if is_one_of_several { format!(" in {}", loss.copy) } else { String::new() };
+            format!("{}: {}{place}", loss.data, data_loss(loss.ms))
+        })
+        .collect();
     [
         html! {},
         html! { a href=(address::plan(&plan.plan)) { (plan.plan) } },

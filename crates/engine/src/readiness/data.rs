@@ -12,7 +12,10 @@ impl Survey {
     /// Adds what is wrong now with the copies that the plan would promote.
     pub fn check_data(&mut self, state: &State, now_wall_ms: i64) {
         let risk = self.data_risk(state, &self.children_with_data, now_wall_ms);
-        self.problems.extend(risk.problems.into_iter().map(|copy| Problem::new(copy.what, copy.next)));
+        // For a managed service, these are the cause of whatever has stopped the played run.
+        let place = if state.owner_of_plan(&self.scenario.plan).is_some() { 0 } else { self.problems.len() };
+        self.problems
+            .splice(place..place, risk.problems.into_iter().map(|copy| Problem::new(copy.what, copy.next)));
     }
 
     /// Adds what the pilot finds wrong with the service of a generated plan. The problem of a side that the plan does not need is a warning.
@@ -29,7 +32,7 @@ impl Survey {
     }
 
     /// What each side of a managed service would lose if it took over, beginning with the one in `to`.
-    fn managed_risk(&self, service: &ManagedService<'_>, to: &str) -> DataRisk {
+    fn managed_risk(&self, state: &State, service: &ManagedService<'_>, to: &str) -> DataRisk {
         let (mut risk, name) = (DataRisk::default(), service.name);
         let is_left = |region: &&str| {
             service.may_take_over(region) && service.writer() != Some(region) && !self.assumes_lost(region)
@@ -46,7 +49,12 @@ impl Survey {
             });
         }
         let is_lossy = |loss: &DataLoss| loss.ms > loss.objective_ms && service.obstacle(to).is_none();
-        let what = if !is_left(&to) {
+        let beside = service.file.beside.as_ref().and_then(|other| {
+            Some((other, state.records().destination(other, |region| self.assumes_lost(region))?))
+        });
+        let what = if let Some((other, goal)) = beside.filter(|(_, goal)| service.file.side(goal).is_none()) {
+            Some(format!("{other} would serve in {goal}, where {name} has no side"))
+        } else if !is_left(&to) {
             Some(format!("no side of {name} that may take over would be left"))
         } else {
             let why = "a commit may have reached only a copy that would be lost too";
@@ -69,7 +77,7 @@ impl Survey {
         if let Some((service, to)) =
             owner.and_then(|name| state.managed(name, state.stamp_at(now_wall_ms))).zip(params.get(TO))
         {
-            risk = self.managed_risk(&service, to);
+            risk = self.managed_risk(state, &service, to);
         }
         for child in children {
             let Some(version) = state.newest_version(&child.plan) else { continue };

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use baton_lease::{Lease, Progress};
+use baton_lease::{Lease, MARGIN_MS, Progress};
 use baton_plan::duration::format;
 use baton_plan::managed::{Job, Managed};
 
@@ -87,6 +87,12 @@ impl<'a> Records<'a> {
             now: self.now,
             regions: self.regions.clone(),
         })
+    }
+
+    /// The region in which a service would be after it has left a site.
+    pub(crate) fn destination(&self, name: &str, is_left: impl Fn(&str) -> bool) -> Option<&'a str> {
+        let Some(service) = self.managed(name) else { return self.active(name).next() };
+        service.writer().filter(|writer| !is_left(writer)).or_else(|| service.likely_successor(is_left))
     }
 
     /// The managed service for which a plan was generated.
@@ -289,13 +295,18 @@ impl<'a> ManagedService<'a> {
     fn has_all_commits(&self, region: &str, is_lost: impl Fn(&str) -> bool) -> bool {
         let Some(awaited) = self.record.history.awaited() else { return false };
         let awaited = awaited.iter().map(String::as_str);
+        let closed = self.writer().and_then(|writer| self.record.sides.get(writer)?.closed);
+        // An answer from after the fence stays true, even if its side is lost later.
+        let is_final = |other: &str| {
+            let side = self.record.sides.get(other).filter(|side| side.failure.is_none());
+            side.zip(closed).is_some_and(|(side, closed)| side.asked_ms > closed.time_ms + MARGIN_MS)
+        };
         let answers = |other: &str| {
             self.record.intact_position(other).is_some()
-                && (other == region || self.role(other).is_some() && !is_lost(other))
+                && (other == region || is_final(other) || self.role(other).is_some() && !is_lost(other))
         };
-        let is_fenced = self.writer().and_then(|writer| self.record.sides.get(writer)?.closed).is_some();
         awaited.clone().all(answers)
-            && match is_fenced {
+            && match closed.is_some() {
                 true => self.record.intact_position(region) >= self.record.history.confirmed_by(awaited),
                 false => self.is_awaited(region),
             }

@@ -41,6 +41,11 @@ impl State {
             }
             Wish::AcceptLoss(region) => {
                 self.require_side(name, region)?;
+                if !service.file.has_data() {
+                    return Err(Rejection::Refused(format!(
+                        "{name} has no data to lose; move it without `--accept-loss`"
+                    )));
+                }
                 let acceptance =
                     Some(Acceptance(service.record.sides.get(region).and_then(|side| side.position())));
                 let mut one =
@@ -72,20 +77,38 @@ impl State {
             ));
         }
         let is_left = |region: &str| is_in_site(site, region);
-        let to = match (&wanted.to, &wanted.from) {
+        let beside = service.file.beside.as_ref().and_then(|other| {
+            let moves_too = wanted.services.is_empty() || wanted.services.contains(other);
+            let asked = wanted.to.as_deref().or_else(|| {
+                self.service(other)?.0.active.first().map(String::as_str).filter(|_| wanted.is_home)
+            });
+            let goal =
+                self.managed_move(other).map(|(_, task)| task.side.as_str()).or(asked.filter(|_| moves_too));
+            Some((
+                other,
+                goal.or_else(|| self.records().destination(other, |region| moves_too && is_left(region)))?,
+            ))
+        });
+        let to = match (&wanted.to, beside) {
             (Some(to), _) => Some(to.as_str()),
-            (None, Some(_)) => service
-                .writer()
-                .filter(|writer| !is_left(writer))
-                .or_else(|| service.likely_successor(is_left)),
-            (None, None) => regions.next().map(String::as_str),
+            (None, Some((other, goal))) if service.file.side(goal).is_none() => {
+                return Err(format!(
+                    "it runs beside {other}, and has no side in {goal}; add one to its file"
+                ));
+            }
+            (None, Some((_, goal))) if !is_left(goal) => Some(goal),
+            _ if wanted.from.is_some() => self.records().destination(service.name, is_left),
+            _ => regions.next().map(String::as_str),
         };
-        self.plan_managed_move(
-            service,
-            to.ok_or("it has no other side that may take over")?,
-            wanted.mode,
-            None,
-        )
+        let to = to.ok_or("it has no other side that may take over")?;
+        // It follows the other service, so it can only be asked to go where that is going.
+        if let Some((other, _)) = beside.filter(|(_, goal)| *goal != to && service.file.side(goal).is_some())
+        {
+            return Err(format!(
+                "it runs beside {other}; move that with `baton service move {other} --to {to}`"
+            ));
+        }
+        self.plan_managed_move(service, to, wanted.mode, None)
     }
 
     fn plan_managed_move(
@@ -113,18 +136,6 @@ impl State {
             ));
         } else if acceptance.is_none() && service.record.pause.is_some() {
             return Err(format!("it is paused; run `baton service resume {name}` first"));
-        }
-        // It follows the other service, so it can only be asked to go where that is going.
-        if let Some(other) = &service.file.beside {
-            let goal = self.managed_move(other).map(|(_, task)| task.side.as_str());
-            if goal
-                .or(self.records().active(other).next())
-                .is_some_and(|goal| goal != to && service.file.side(goal).is_some())
-            {
-                return Err(format!(
-                    "it runs beside {other}; move that with `baton service move {other} --to {to}`"
-                ));
-            }
         }
         let is_planned = serves && service.has_agent(from) && (acceptance.is_none() || service.follows(to));
         let mode = mode.unwrap_or(if is_planned { Mode::Graceful } else { Mode::Ungraceful });

@@ -37,13 +37,11 @@ impl State {
         let mut moves = Vec::new();
         for (name, _) in order {
             let runs = runs.get(name).map_or(&[][..], Vec::as_slice);
+            let related =
+                [name].into_iter().chain(self.records().needs(name)).filter(|one| named.contains(one));
+            let related = Vec::from_iter(related.map(str::to_owned));
             for from in self.regions_to_leave(name, wanted.from.as_deref(), runs) {
-                let own = MoveRequest {
-                    services: wanted.services.iter().take(1).cloned().collect(),
-                    from,
-                    to: wanted.to.clone(),
-                    ..*wanted
-                };
+                let own = MoveRequest { services: related.clone(), from, to: wanted.to.clone(), ..*wanted };
                 moves.extend(self.moves_of(name, (&own, site), runs).unwrap_or_else(|why| {
                     let (service, from, to) = (name.to_owned(), own.from, own.to);
                     vec![ServiceMove {

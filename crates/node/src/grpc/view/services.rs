@@ -50,6 +50,9 @@ pub(crate) fn service(state: &State, name: &str) -> Option<api::ServiceView> {
 fn side(service: &ManagedService<'_>, side: &ManagedSide) -> api::ManagedSideView {
     let region = side.region.as_str();
     let status = service.record.sides.get(region).and_then(|side| side.status.as_ref());
+    // After a restore, only the keepers know the permit.
+    let lease = service.lease_of(region).filter(|(lease, _)| lease.permit().is_none());
+    let keeper = lease.and_then(|(lease, side)| lease.seen().keepers[side].as_ref());
     api::ManagedSideView {
         region: region.to_owned(),
         host: side.values.get("host").cloned().unwrap_or_default(),
@@ -59,7 +62,10 @@ fn side(service: &ManagedService<'_>, side: &ManagedSide) -> api::ManagedSideVie
         position: status.and_then(|status| status.position),
         lineage: status.and_then(|status| status.lineage.clone()).unwrap_or_default(),
         follows: service.follows(region),
-        open: service.file.has_data().then(|| service.is_open(region)),
+        open: service
+            .file
+            .has_data()
+            .then(|| keeper.map_or(service.is_open(region), |keeper| keeper.is_open)),
         loss_ms: service.loss_ms(region).filter(|_| service.writer() != Some(region)),
     }
 }
