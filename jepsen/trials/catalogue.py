@@ -1,7 +1,25 @@
 """All trials, by name."""
 
 from lab.world import World
-from trials import clients, copies, drills, failover, faults, haproxy_kit, hosts, keepers, losses, managed, mysql, own_failover, patroni, postgres_kit, predictions, readiness, sides
+from trials import (
+    clients,
+    copies,
+    drills,
+    failover,
+    faults,
+    haproxy_kit,
+    hosts,
+    keepers,
+    losses,
+    managed,
+    mysql,
+    own_failover,
+    patroni,
+    postgres_kit,
+    predictions,
+    readiness,
+    sides,
+)
 from trials.trial import Trial
 
 MODULES = [managed, sides, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, keepers, mysql, patroni, copies, losses, readiness, faults, predictions]

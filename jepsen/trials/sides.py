@@ -109,7 +109,8 @@ def never(shop: Shop) -> None:
     shop.apply("east", "north", "west", never="north")
     shop.await_whole("east", "north", "west")
     assert "failover: never" in shop.cluster.baton("service", "move", "shop", "--to", "north", check=False)
-    shop.cluster.baton("drill", "run", "shop-move")
+    shop.cluster.baton("drill", "run", "shop-move", check=False)
+    assert shop.cluster.await_step("shop-move-1", "rehearse", "succeeded")["region"] == "west"
     shop.world.power_off("east")
     shop.await_copies("west", "north")
     assert not shop.show()["lease"]["lasts_ms"]

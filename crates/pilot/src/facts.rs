@@ -233,11 +233,12 @@ impl<'a> Facts<'a> {
         recent.filter(|one| counts(one)).count() >= MAX_IN_WINDOW
     }
 
-    /// Whether Baton has moved the service three times in ten minutes.
+    /// Whether Baton has moved the service three times in ten minutes. One that is `beside` another only follows that.
     pub(crate) fn is_flapping(&self) -> bool {
-        self.happens_often(|EndedTask { task, failure, .. }| {
-            task.job == Job::Move && task.is_automatic && task.from != task.side && failure.is_none()
-        })
+        self.service.file.beside.is_none()
+            && self.happens_often(|EndedTask { task, failure, .. }| {
+                task.job == Job::Move && task.is_automatic && task.from != task.side && failure.is_none()
+            })
     }
 
     /// Whether the writer has had its chance: a minute, one start that failed, or three crashes in ten minutes.

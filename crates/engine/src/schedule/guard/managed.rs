@@ -20,6 +20,7 @@ use crate::services::moves::Wait;
 const PATIENCE_MS: u64 = 10_000;
 /// How long a promotion waits for the last position of a side whose host answers.
 const FINAL_POSITION_MS: u64 = 2000;
+const RECHECK_MS: u64 = 250;
 /// An attempt that is taken back, or that its agent cannot start, is made only once more.
 const MAX_ATTEMPTS: usize = 2;
 
@@ -44,9 +45,16 @@ impl Transition<'_> {
         }
         let is_graceful = self.run.mode == Mode::Graceful;
         if task.job == Job::Move && !task.is_automatic && index == 0 {
-            match self.records().judge_needs(name, self.run.started.index) {
+            // The keeper of a service that has just moved may not have seen its server yet.
+            let records = self.records();
+            let mut ended = records.needs(name).filter_map(|need| records.managed(need)?.record.ended.back());
+            let is_settling = ended.any(|last| self.now_ms() < last.ended_ms + PATIENCE_MS);
+            match records.judge_needs(name, self.run.started.index) {
                 Some(wait @ Wait::Moving { .. }) => {
                     return Some(Verdict::Wait(Blocker::Guard(wait.to_string().into())));
+                }
+                Some(wait) if is_graceful && is_settling => {
+                    return Some(Verdict::WaitUntil(self.now_ms() + RECHECK_MS, wait.to_string().into()));
                 }
                 Some(wait) if is_graceful => return Some(refuse(wait.to_string())),
                 _ => {}
