@@ -87,7 +87,7 @@ class Pair(ABC):
     def start_clients(self) -> None:
         self.databases[self.layout.sides[0]].sql(TABLE)
         self.client = Client(self.world, any_of(*self.databases.values()))
-        self.witnesses = {side: Client(self.world, any_of(server), side) for side, server in self.databases.items()}
+        self.witnesses = {side: Client(self.world, any_of(server), side, is_witness=True) for side, server in self.databases.items()}
 
     def has_standby(self, primary: str) -> bool:
         """Whether all other servers stream from it, unless their hosts are off."""

@@ -15,7 +15,7 @@ from lab.world import ADDRESS, World, entered
 
 TABLE = "SET synchronous_commit = local; CREATE TABLE writes (name text);"
 CONNECTION_OK, COMMAND_OK = 0, 1
-OPTIONS = "user=postgres target_session_attrs=read-write connect_timeout=2 tcp_user_timeout=2000 keepalives_idle=1 keepalives_interval=1"
+OPTIONS = "user=postgres connect_timeout=2 tcp_user_timeout=2000 keepalives_idle=1 keepalives_interval=1"
 REGION_AT = {address: region for region, address in ADDRESS.items()}
 IGNORE_NOTICE = ctypes.CFUNCTYPE(None, ctypes.c_void_p, ctypes.c_char_p)(lambda *_: None)
 clients = itertools.count()
@@ -53,9 +53,11 @@ def find_late(writes: list[Write], old: str) -> list[Write]:
 class Client:
     """Keeps its connection until an error, and repeats no write. Beside a server, and with only that in `hosts`, it is its witness."""
 
-    def __init__(self, world: World, hosts: str, region: str = "outside", interval_s: float = 0.1, settings: str = "") -> None:
+    def __init__(self, world: World, hosts: str, region: str = "outside", interval_s: float = 0.1, settings: str = "", is_witness: bool = False) -> None:
         self.world, self.region = world, region
-        self.login = f"{hosts} {OPTIONS} options='{settings}'"
+        # A witness stays connected to a standby, which costs far less than ten logins a second.
+        self.is_witness = is_witness
+        self.login = f"{hosts} {OPTIONS} target_session_attrs={'any' if self.is_witness else 'read-write'} options='{settings}'"
         self.writes: list[Write] = []
         self.errors: list[str] = []
         self.is_refused = False
@@ -83,8 +85,9 @@ class Client:
                     self.writes.append(Write(row, REGION_AT[pq.PQhostaddr(connection).decode()], sent, time.monotonic()))
                 else:
                     self.errors.append(pq.PQerrorMessage(connection).decode())
-                    pq.PQfinish(connection)
-                    connection = ctypes.c_void_p()
+                    if not self.is_witness or pq.PQstatus(connection) != CONNECTION_OK:
+                        pq.PQfinish(connection)
+                        connection = ctypes.c_void_p()
                 pq.PQclear(result)
 
     def side(self, within_s: float = 1) -> str | None:
