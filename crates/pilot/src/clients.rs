@@ -15,6 +15,8 @@ const MIN_UNSEEN_GAP_MS: u64 = 3000;
 const SAME_MOMENT_MS: i64 = 1000;
 /// Agents find a new leader and report within this time.
 const REPORT_DELAY_MS: u64 = 3000;
+/// An outage goes on for this long without any sender.
+const SENDER_ABSENCE_MS: u64 = 60_000;
 
 /// The last report of one sender.
 #[derive(Debug, Clone, Default)]
@@ -72,7 +74,8 @@ pub fn client_news(
             return Some(ClientNews::Began { last_wall_ms: Some(gap.from.wall_ms), cause });
         } else if health == Health::Down {
             let successes = samples.iter().filter_map(|sample| Some(sample.trace.gaps().pop()?.from.wall_ms));
-            return Some(ClientNews::Began { last_wall_ms: successes.max(), cause: judged.cause() });
+            let last_wall_ms = successes.max().or_else(|| recorded_failure_wall_ms(clients, now));
+            return Some(ClientNews::Began { last_wall_ms, cause: judged.cause() });
         }
     }
     if !is_informed {
@@ -86,6 +89,7 @@ pub fn client_news(
     }
     if let Some(outage) = clients.open_outage().filter(|_| !matches!(health, Health::Down | Health::Unknown))
         && is_complete
+        && !(samples.is_empty() && awaits_sender(state, name, outage, now))
         && samples.iter().all(|sample| has_seen_the_end(sample, outage))
     {
         return Some(ClientNews::Ended(
@@ -96,6 +100,23 @@ pub fn client_news(
         ));
     }
     judged.canary_page().filter(|_| !clients.is_paged).map(ClientNews::Page)
+}
+
+/// Since when all senders have failed, by the log. A new leader has no report yet.
+fn recorded_failure_wall_ms(clients: &Clients, now: Stamp) -> Option<i64> {
+    let since = |result: &CanaryResult| Some(result.failure.as_ref().filter(|one| !one.is_refusal)?.since_ms);
+    let since_ms = clients.results.iter().map(since).collect::<Option<Vec<_>>>()?.into_iter().max()?;
+    Some(now.wall_ms.saturating_sub_unsigned(now.time_ms.saturating_sub(since_ms)))
+}
+
+/// Whether the senders have only just gone, and no run has done anything that could have ended the outage.
+fn awaits_sender(state: &State, name: &str, outage: &Outage, now: Stamp) -> bool {
+    state.service(name).is_some_and(|(service, record)| {
+        service.canary.is_some()
+            && !record.wanted_sides().is_empty()
+            && outage.runs.is_empty()
+            && now.time_ms < record.clients().recorded.0.time_ms + SENDER_ABSENCE_MS
+    })
 }
 
 /// The part of a result whose change enters the log.

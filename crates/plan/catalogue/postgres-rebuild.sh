@@ -75,7 +75,8 @@ drop_slots() {
   unused=$(ask 'SHOW primary_slot_name; SELECT slot_name FROM pg_replication_slots WHERE active')
   for slot in "$data"/pg_replslot/*; do
     [ -f "$slot/state" ] || continue
-    ! echo "${slot##*/}" | grep -q ^baton_ && ! echo "$unused" | grep -qxF "${slot##*/}" && [ "$(od -An -tu4 -j80 -N4 "$slot/state")" -eq 0 ] || { as rm -r "$slot"; echo "dropped the slot ${slot##*/}"; }
+    ! echo "${slot##*/}" | grep -q ^baton_ && ! echo "$unused" | grep -qxF "${slot##*/}" &&
+      [ "$(od -An -tu4 -j80 -N4 "$slot/state")" -eq 0 ] || { as rm -r "$slot"; echo "dropped the slot ${slot##*/}"; }
   done
 }
 

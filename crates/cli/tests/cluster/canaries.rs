@@ -18,8 +18,8 @@ fn register(cluster: &Cluster, kind: &str, name: &str, spec: &str) {
     cluster.register(&kind.to_lowercase(), name, &file);
 }
 
-fn start_shop() -> Cluster {
-    let cluster = Cluster::start(&[("n1", "north")], SHORT_LEASES);
+fn start_shop(settings: &str) -> Cluster {
+    let cluster = Cluster::start(&[("n1", "north")], settings);
     cluster.write("count-east", "");
     let canary = format!("{{from: [north], command: '{}'}}", write_to(&cluster, "east"));
     register(
@@ -42,7 +42,7 @@ fn wait_for_health(cluster: &Cluster, health: &str) -> Value {
 
 #[test]
 fn an_outage_that_only_the_canary_sees_has_a_receipt_in_spite_of_a_new_leader() {
-    let mut cluster = start_shop();
+    let mut cluster = start_shop("");
     std::fs::rename(cluster.path("count-east"), cluster.path("lost")).expect("the server ends");
     assert!(wait_for_health(&cluster, "down")["down_since"].is_string());
     cluster.replace_leader();
@@ -69,8 +69,24 @@ fn an_outage_that_only_the_canary_sees_has_a_receipt_in_spite_of_a_new_leader() 
 }
 
 #[test]
+fn an_outage_does_not_end_because_its_only_sender_is_away() {
+    let mut cluster = start_shop(SHORT_LEASES);
+    std::fs::remove_file(cluster.path("count-east")).expect("the server ends");
+    wait_for_health(&cluster, "down");
+    cluster.kill_agent("n1");
+    cluster.wait_until("no results", || cluster.json(&["service", "show", "shop"])["canary"][0].is_null());
+    cluster.start_agent("n1");
+    wait_for_health(&cluster, "down");
+    let outages = cluster.wait_for("an open outage", || {
+        let outages = cluster.json(&["service", "show", "shop"])["outages"].take();
+        outages[0]["ended_at"].is_null().then_some(outages)
+    });
+    assert!(outages[0].is_object() && outages[1].is_null(), "{outages}");
+}
+
+#[test]
 fn a_canary_that_has_never_succeeded_is_a_problem_and_no_outage() {
-    let cluster = start_shop();
+    let cluster = start_shop("");
     let spec =
         "{regions: [east, west], active: [east], canary: {from: [north], command: 'echo mistyped; exit 1'}}";
     register(&cluster, "Service", "shop", spec);
