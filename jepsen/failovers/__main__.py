@@ -1,4 +1,4 @@
-"""What the clients of PostgreSQL see under faults. Each world has private namespaces. Needs root."""
+"""What clients see under faults. Each world has private namespaces. Needs root."""
 
 import argparse
 import sys
@@ -9,7 +9,6 @@ from failovers import compare, soak, stories, story
 from failovers.layout import LAYOUTS
 from failovers.pair import SYSTEMS
 from failovers.table import render_table
-from lab import postgres
 from lab.launch import K, T, add_flags, explain_missing, play_all, positive
 from lab.world import World
 
@@ -19,7 +18,7 @@ def parse_arguments() -> argparse.Namespace:
     commands = parser.add_subparsers(required=True, metavar="COMMAND")
     comparison = commands.add_parser("compare", help="seconds without a write, under Baton and Patroni")
     comparison.add_argument("--systems", nargs="+", choices=SYSTEMS, default=["baton", "patroni", "patroni-fast"])
-    comparison.add_argument("--faults", nargs="+", choices=compare.FAULTS, default=[fault for fault in compare.FAULTS if fault != "site"])
+    comparison.add_argument("--faults", nargs="+", choices=compare.FAULTS, default=[fault for fault in compare.FAULTS if fault not in ("site", "long-cut")])
     comparison.add_argument("--rounds", type=positive, default=5)
     telling = commands.add_parser("stories", help="sequences of faults and repairs: does the service recover without a person?")
     telling.add_argument("stories", nargs="*", metavar="STORY", help="a name, random-SEED, or steps such as 'off east; 8; on east' (default: the whole table)")
@@ -53,8 +52,8 @@ def parse_arguments() -> argparse.Namespace:
 
 def play(jobs: Mapping[K, Callable[[World], T]], flags: argparse.Namespace, render: Callable[[dict[K, T]], str]) -> dict[K, T]:
     """Prints the results, and exits unless all worlds have one."""
-    products = {system.split("-")[0] for system in flags.systems}
-    if why := explain_missing(postgres.NEEDS + ["patroni", "etcd"] * ("patroni" in products), flags.binary if "baton" in products else None):
+    needs = [need for system in flags.systems for need in SYSTEMS[system].needs]
+    if why := explain_missing(needs, flags.binary if any(system.startswith("baton") for system in flags.systems) else None):
         sys.exit(why)
     results = play_all(jobs, flags)
     print(render(results))
@@ -76,7 +75,7 @@ def handle_stories(flags: argparse.Namespace) -> None:
         return print(render_table([[name, one.text()] for name, one in named.items()]))
     jobs = {(name, system): partial(stories.play, one, system, flags.patience, layout) for name, one in named.items() for system in flags.systems}
     outcomes = play(jobs, flags, stories.render)
-    if wrong := [name for (name, system), one in outcomes.items() if system in ("baton", "baton-sync") and stories.is_failure(named[name], one, system == "baton-sync")]:
+    if wrong := [f"{name} with {system}" for (name, system), one in outcomes.items() if SYSTEMS[system].is_managed and stories.is_failure(named[name], one, system.endswith("-sync"))]:
         sys.exit("\n".join(f"FAILED: {name}" for name in wrong))
 
 

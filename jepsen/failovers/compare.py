@@ -11,8 +11,9 @@ from failovers.table import render_table
 from lab.system import holds_within
 from lab.world import World
 
-FAULTS = ["switchover", "database", "region", "site", "cut", "reboot", "quorum"]
+FAULTS = ["switchover", "database", "region", "site", "cut", "long-cut", "reboot", "quorum"]
 RECOVERY_TIMEOUT = 90
+LONG_CUT_S = 30
 # Longer than the lock of Patroni.
 SECONDS_WITHOUT_QUORUM = 50
 
@@ -25,7 +26,7 @@ class Result(NamedTuple):
 
 def measure(fault: str, system: str, phase: float, layout: Layout, world: World) -> Result:
     """`phase`, from 0 to 1, spreads the rounds over the ten seconds of Patroni's loop."""
-    pair, old = SYSTEMS[system](world, layout), layout.sides[0]
+    pair, old = SYSTEMS[system].set_up(world, layout), layout.sides[0]
     time.sleep(1 + 10 * phase)
     began = time.monotonic()
     match fault:
@@ -34,13 +35,16 @@ def measure(fault: str, system: str, phase: float, layout: Layout, world: World)
         case "database":
             pair.kill("database", old)
             data = pair.databases[old].data
-            (data / "pg_wal").rename(data.parent / "lost")
+            (data / "pg_wal" if (data / "pg_wal").exists() else data).rename(data.parent / "lost")
         case "region" | "reboot":
             world.power_off(old)
         case "site":
             world.power_off(*layout.sides[:-1])
         case "cut":
             world.cut(old)
+        case "long-cut":
+            world.cut(old)
+            time.sleep(LONG_CUT_S)
         case "quorum":
             for region in layout.coordinators:
                 pair.kill(pair.roles(region)[0], region)
@@ -64,11 +68,11 @@ def render(by_round: dict[tuple[str, str, int], Result]) -> str:
     for (fault, system, _), result in by_round.items():
         results.setdefault((fault, system), []).append(result)
     medians = {key: statistics.median(one.seconds for one in rounds) for key, rounds in results.items()}
-    rows = [["FAULT", "SYSTEM", "ROUNDS", "MEDIAN S", "RANGE S", "BATON / THIS", "LATE WRITES", "LOST WRITES"]]
+    rows = [["FAULT", "SYSTEM", "ROUNDS", "MEDIAN S", "RANGE S", "FIRST / THIS", "LATE WRITES", "LOST WRITES"]]
     for (fault, system), rounds in results.items():
         seconds, late, lost = zip(*rounds)
         median = medians[fault, system]
-        ratio = medians.get((fault, "baton"), math.nan) / median
+        ratio = next(first for (own, _), first in medians.items() if own == fault) / median
         times = [f"{median:.1f}", f"{min(seconds):.1f}–{max(seconds):.1f}", "–" if math.isnan(ratio) else f"{ratio:.2f}"]
         rows.append([fault, system, str(len(rounds)), *times, str(sum(late)), str(sum(lost))])
     return render_table(rows)

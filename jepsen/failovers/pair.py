@@ -1,4 +1,4 @@
-"""A primary and its standbys, under Baton or under Patroni."""
+"""A primary and its standbys, under Baton, Patroni or Sentinel."""
 
 import json
 import math
@@ -8,18 +8,24 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable
 from enum import Enum, auto
 from functools import partial
+from typing import Any, Generic, NamedTuple, TypeVar
 
 from failovers.layout import PAIR, Layout
-from lab.client import TABLE, Client, Write, any_of, find_late, find_lost
+from lab import mysql, postgres, redis
+from lab.client import Client, Write, find_late, find_lost
 from lab.cluster import ENDED, Cluster
-from lab.postgres import Postgres, kit_values, managed_spec
+from lab.mysql import MySql
+from lab.notes import Notes
+from lab.postgres import STORY_SETTINGS, TABLE, Postgres, kit_values
+from lab.redis import Redis
+from lab.server import Server
 from lab.servers import request, start_etcd, start_patroni
-from lab.system import attempt, holds_within, send, wait_for
-from lab.world import ROOT, World, inside, mount_disk
+from lab.system import attempt, holds_within, run, send, wait_for
+from lab.world import ADDRESS, ROOT, World, inside, mount_disk, write_file
 
 OTHER = {"east": "west", "west": "east"}
 DISK_SIZE = "2g"
-SETTINGS = {"shared_buffers": "16MB", "wal_keep_size": "128MB", "max_wal_size": "128MB"}
+S = TypeVar("S", bound=Server)
 
 
 class Moment(Enum):
@@ -31,15 +37,15 @@ class Moment(Enum):
     REBUILDING = auto()
 
 
-class Pair(ABC):
+class Pair(ABC, Generic[S]):
     is_synchronous = False
     # The log and the pattern that show each moment.
     signs: dict[Moment, list[tuple[str, str]]]
 
-    def __init__(self, world: World, layout: Layout) -> None:
+    def __init__(self, world: World, layout: Layout, kind: Callable[..., S]) -> None:
         self.world, self.layout = world, layout
         world.add(*layout.regions())
-        self.databases = {side: Postgres(side, folder=mount_disk(ROOT / f"disk-{side}", DISK_SIZE)) for side in layout.sides}
+        self.databases = {side: kind(side, folder=mount_disk(ROOT / f"disk-{side}", DISK_SIZE)) for side in layout.sides}
         self.marks: dict[str, int] = {}
 
     @abstractmethod
@@ -77,23 +83,27 @@ class Pair(ABC):
     def shut_down(self, region: str) -> None:
         for role in reversed(self.roles(region)):
             if role == "database":
-                self.databases[region].control("stop", check=False)
+                self.databases[region].by_hand("stop")
             else:
                 process = self.world.processes[role, region]
                 send([process.pid], signal.SIGTERM)
                 holds_within(10, lambda: process.poll() is not None, 0.05)
         self.world.power_off(region)
 
+    def begin(self) -> None:
+        primary, *standbys = self.databases.values()
+        primary.begin(None, self.is_synchronous)
+        for standby in standbys:
+            standby.begin(primary, self.is_synchronous)
+
     def start_clients(self) -> None:
-        self.databases[self.layout.sides[0]].sql(TABLE)
-        self.client = Client(self.world, any_of(*self.databases.values()))
-        self.witnesses = {side: Client(self.world, any_of(server), side, is_witness=True) for side, server in self.databases.items()}
+        self.client = Client(self.world, list(self.databases.values()))
+        self.witnesses = {side: Client(self.world, [server], side, is_witness=True) for side, server in self.databases.items()}
 
     def has_standby(self, primary: str) -> bool:
         """Whether all other servers stream from it, unless their hosts are off."""
         count = max(1, len(self.databases.keys() - self.world.off) - 1)
-        sql = "SELECT sync_state FROM pg_stat_replication WHERE state = 'streaming' AND reply_time > now() - interval '11s'"
-        return holds_within(0, lambda: sum((state != "async") == self.is_synchronous for state in self.databases[primary].sql(sql).split()) >= count)
+        return holds_within(0, lambda: self.databases[primary].count_copies(self.is_synchronous) >= count)
 
     def is_joined(self) -> bool:
         side = self.client.side()
@@ -116,27 +126,24 @@ class Pair(ABC):
         return find_lost(self.writes(0), self.databases[self.client.writes[-1].side])
 
 
-class Baton(Pair):
-    """A managed service with the driver `postgres`. Nobody answers its questions."""
+class Baton(Pair[S]):
+    """A managed service. Nobody answers its questions."""
 
     RECOVERS = [("agent-west", "starts.*shop-move"), ("agent-east", "starts.*shop-start"), ("coordinator-west", r"steers.*Run\(Move"), ("coordinator-north", r"steers.*Run\(Move")]
     signs = {
         Moment.FAILING_OVER: RECOVERS,
         Moment.FENCED: RECOVERS[:2],
+        Moment.STOPPING: [("agent-east", r"starts.*shop-move-\d+\Wstop")],
         Moment.REBUILDING: [("agent-east", "starts.*shop-follow")],
     }
 
-    def __init__(self, world: World, layout: Layout = PAIR, is_synchronous: bool = False) -> None:
-        super().__init__(world, layout)
+    def __init__(self, kind: Callable[..., S], world: World, layout: Layout = PAIR, is_synchronous: bool = False) -> None:
+        super().__init__(world, layout, kind)
         self.is_synchronous = is_synchronous
-        primary, *standbys = self.databases.values()
-        settings = SETTINGS | {"unix_socket_directories": "@postgres", "synchronous_standby_names": "*" if is_synchronous else ""}
-        primary.create("".join(f"{key} = '{value}'\n" for key, value in settings.items()), "--data-checksums")
-        for standby in standbys:
-            standby.copy(primary.login())
+        self.begin()
         self.cluster = Cluster(world, "regional", places=layout.coordinators, regions=layout.agents)
-        for side in layout.sides:
-            self.cluster.start_keeper(side, "--protect shop=5432")
+        for side, server in self.databases.items():
+            self.cluster.start_keeper(side, f"--protect shop={server.port}")
         self.start_clients()
         self.register()
         self.cluster.apply("Notification", "oncall", on=["needs_person"], command=f'echo "$BATON_PARAM_REASON" >> {ROOT}/pages.log')
@@ -144,7 +151,8 @@ class Baton(Pair):
         wait_for("a service that is ready", self.is_ready)
 
     def register(self) -> None:
-        self.cluster.apply("Service", "shop", **managed_spec(*self.databases.values(), synchronous=self.is_synchronous))
+        servers = list(self.databases.values())
+        self.cluster.apply("Service", "shop", **servers[0].service(servers, self.is_synchronous))
 
     def roles(self, region: str) -> list[str]:
         places = {"coordinator": self.layout.coordinators, "keeper": self.layout.sides, "agent": self.layout.agents, "database": self.layout.sides}
@@ -155,12 +163,13 @@ class Baton(Pair):
             super().start(role, region)
         # This is the unit of the manual. A fence may forbid the start.
         elif not attempt(*inside(region), "baton", "keeper", "check", "shop", "--data-dir", ROOT / f"keeper-{region}").returncode:
-            self.databases[region].control("start", "--no-wait", check=False)
+            self.databases[region].launch()
         if role == "keeper":
             self.cluster.await_keeper(region)
 
     def has_reached(self, moment: Moment) -> bool:
-        return (self.databases["east"].data / "standby.signal").exists() if moment is Moment.STOPPING else super().has_reached(moment)
+        east = self.databases["east"]
+        return (east.data / "standby.signal").exists() if moment is Moment.STOPPING and isinstance(east, Postgres) else super().has_reached(moment)
 
     def is_ready(self) -> bool:
         return (
@@ -187,7 +196,7 @@ class Baton(Pair):
         self.cluster.baton("service", "move", "shop", "--to", self.layout.sides[1])
 
 
-class Kit(Baton):
+class Kit(Baton[Postgres]):
     """The kit `postgres`, whose triggers start handwritten plans."""
 
     signs = {
@@ -203,7 +212,7 @@ class Kit(Baton):
         self.cluster.start("shop-move", "--mode", "graceful")
 
 
-class Patroni(Pair):
+class Patroni(Pair[Postgres]):
     RECOVERS = [("patroni-west", "promoted self"), ("patroni-east", "starting primary after failure|crash recovery")]
     signs = {
         Moment.FAILING_OVER: RECOVERS,
@@ -213,11 +222,11 @@ class Patroni(Pair):
     }
 
     def __init__(self, world: World, layout: Layout, **timing: int) -> None:
-        super().__init__(world, layout)
+        super().__init__(world, layout, Postgres)
         for region in layout.coordinators:
             start_etcd(world, region, layout.coordinators)
         primary, *standbys = self.databases.values()
-        configs = (timing | {"postgresql": {"use_pg_rewind": True}}, {"parameters": SETTINGS | {"unix_socket_directories": ""}})
+        configs = (timing | {"postgresql": {"use_pg_rewind": True}}, {"parameters": STORY_SETTINGS | {"unix_socket_directories": ""}})
         start_patroni(world, primary, layout.coordinators, *configs)
         wait_for("the primary", lambda: primary.sql("SELECT 1"))
         for standby in standbys:
@@ -226,6 +235,7 @@ class Patroni(Pair):
         members = {region: json.loads(request(region, 2379, "v3/maintenance/status", {})) for region in layout.coordinators}
         leader = next(region for region, one in members.items() if one["leader"] == one["header"]["member_id"])
         request(leader, 2379, "v3/maintenance/transfer-leadership", {"targetID": members[layout.coordinators[0]]["header"]["member_id"]})
+        primary.sql(TABLE)
         self.start_clients()
         wait_for("the clients", self.is_joined)
 
@@ -242,10 +252,55 @@ class Patroni(Pair):
         request(old, 8008, "switchover", {"leader": f"pg-{old}", "candidate": f"pg-{new}"})
 
 
-SYSTEMS: dict[str, Callable[[World, Layout], Pair]] = {
-    "baton": Baton,
-    "baton-sync": partial(Baton, is_synchronous=True),
-    "baton-kit": Kit,
-    "patroni": Patroni,
-    "patroni-fast": partial(Patroni, ttl=20, loop_wait=1, retry_timeout=3),
+class Sentinel(Pair[Redis]):
+    """A sentinel in each region of a coordinator. Five seconds of silence begin a failover, as in the examples of its manual."""
+
+    signs = dict.fromkeys(Moment, [("sentinel-west", r"\+(odown|switch-master)")])
+
+    def __init__(self, world: World, layout: Layout) -> None:
+        super().__init__(world, layout, Redis)
+        self.begin()
+        primary = self.databases[layout.sides[0]]
+        self.start_clients()
+        wait_for("the replicas", self.is_joined)
+        settings = f"protected-mode no\nsentinel monitor shop {primary.host} {primary.port} 2\nsentinel down-after-milliseconds shop 5000\n"
+        for region in layout.coordinators:
+            world.spawn("sentinel", region, redis.NEEDS[0], write_file(f"sentinel-{region}.conf", settings), "--sentinel")
+        wait_for("the sentinels", lambda: all("sentinels=3" in self.ask(region, "INFO") for region in layout.coordinators))
+
+    def ask(self, region: str, *words: str) -> str:
+        return run(redis.BIN / f"{redis.BRAND}-cli", "-h", ADDRESS[region], "-p", 26379, *words)
+
+    def roles(self, region: str) -> list[str]:
+        return ["sentinel"] * (region in self.layout.coordinators) + ["database"] * (region in self.layout.sides)
+
+    def start(self, role: str, region: str) -> None:
+        if role == "database":
+            self.databases[region].launch()
+        else:
+            super().start(role, region)
+
+    def switch_over(self) -> None:
+        self.ask(self.layout.coordinators[0], "SENTINEL", "FAILOVER", "shop")
+
+
+class System(NamedTuple):
+    set_up: Callable[[World, Layout], Pair[Any]]
+    needs: list[str]
+    # Its stories must end well.
+    is_managed: bool = True
+
+
+PATRONI_NEEDS = [*postgres.NEEDS, "patroni", "etcd"]
+SYSTEMS = {
+    "baton": System(partial(Baton, Postgres), postgres.NEEDS),
+    "baton-sync": System(partial(Baton, Postgres, is_synchronous=True), postgres.NEEDS),
+    "baton-redis": System(partial(Baton, Redis), redis.NEEDS),
+    "baton-mysql": System(partial(Baton, MySql), mysql.NEEDS),
+    "baton-mysql-sync": System(partial(Baton, MySql, is_synchronous=True), mysql.NEEDS),
+    "baton-notes": System(partial(Baton, Notes), []),
+    "baton-kit": System(partial(Kit, Postgres), postgres.NEEDS, is_managed=False),
+    "patroni": System(Patroni, PATRONI_NEEDS, is_managed=False),
+    "patroni-fast": System(partial(Patroni, ttl=20, loop_wait=1, retry_timeout=3), PATRONI_NEEDS, is_managed=False),
+    "sentinel": System(Sentinel, redis.NEEDS, is_managed=False),
 }

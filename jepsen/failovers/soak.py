@@ -5,6 +5,7 @@ import time
 
 from failovers.pair import OTHER, Baton
 from lab.client import span_s
+from lab.postgres import Postgres
 from lab.system import Failure, holds_within, wait_for
 from lab.world import REGIONS, World
 
@@ -14,7 +15,7 @@ TARGETS = ["primary", "standby", "third"]
 MAX_KEEPER_PAUSE = 2
 
 
-def strike(pair: Baton, chance: random.Random, fault: str, region: str, role: str, seconds: float) -> None:
+def strike(pair: Baton[Postgres], chance: random.Random, fault: str, region: str, role: str, seconds: float) -> None:
     """Causes a fault, and repairs it after that time, or once the other side has written."""
     print(f"{time.strftime('%T')} {fault} {role or 'all'} in {region} for up to {seconds:.1f} s")
     world, runs, standby = pair.world, pair.cluster.runs(), pair.witnesses[OTHER[pair.client.writes[-1].side]]
@@ -50,19 +51,19 @@ def strike(pair: Baton, chance: random.Random, fault: str, region: str, role: st
         pair.start(role, region)
 
 
-def wait_until_rejoined(pair: Baton) -> None:
+def wait_until_rejoined(pair: Baton[Postgres]) -> None:
     # Until then, writes from before a short fault look like a recovery.
     time.sleep(2)
     wait_for("a rejoined pair that is ready", pair.is_ready)
 
 
-def require_one_writer(pair: Baton, old: str, since: float) -> None:
+def require_one_writer(pair: Baton[Postgres], old: str, since: float) -> None:
     if late := pair.late_writes(old, since):
         raise Failure(f"{old} acknowledged {len(late)} writes after the first one of {OTHER[old]}, such as {late[0]}")
 
 
 def check_faults(seeds: range, faults: list[str], targets: list[str], is_synchronous: bool, world: World) -> str:
-    pair, moves, known_losses = Baton(world, is_synchronous=is_synchronous), 0, set[str]()
+    pair, moves, known_losses = Baton(Postgres, world, is_synchronous=is_synchronous), 0, set[str]()
     for seed in seeds:
         print(f"seed {seed}")
         chance, since, runs = random.Random(seed), time.monotonic(), pair.cluster.runs()
@@ -89,7 +90,7 @@ def check_faults(seeds: range, faults: list[str], targets: list[str], is_synchro
 
 
 def check_harmless(seed: int, minutes: float, is_synchronous: bool, world: World) -> str:
-    pair = Baton(world, is_synchronous=is_synchronous)
+    pair = Baton(Postgres, world, is_synchronous=is_synchronous)
     chance, began, count = random.Random(seed), time.monotonic(), 0
     world.spawn("load", "north", "sh", "-c", "while :; do :; done")
     processes = [(role, region) for region in REGIONS for role in pair.roles(region) if role != "database"]

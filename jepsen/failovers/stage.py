@@ -5,6 +5,7 @@ import signal as signals
 import threading
 import time
 from collections.abc import Callable
+from typing import Any
 
 from failovers.pair import DISK_SIZE, Moment, Pair
 from lab.system import attempt, holds_within, send
@@ -14,7 +15,7 @@ from lab.world import ADDRESS, mount_disk
 class Stage:
     """Each verb of `story.grammar` is a method."""
 
-    def __init__(self, pair: Pair) -> None:
+    def __init__(self, pair: Pair[Any]) -> None:
         self.pair, self.world, self.home = pair, pair.world, pair.layout.sides[0]
         # Conditions that have not come, so that the story was not played as written.
         self.missed: list[str] = []
@@ -100,14 +101,14 @@ class Stage:
     def signal(self, side: str, name: str) -> None:
         send(self.pair.databases[side].pids(), signals.Signals[f"SIG{name}"])
 
-    def pg_ctl(self, side: str, verb: str) -> None:
-        self.pair.databases[side].control(verb, check=False)
+    def by_hand(self, side: str, verb: str) -> None:
+        self.pair.databases[side].by_hand(verb)
 
     def firewall(self, side: str) -> None:
-        self.world.block(side, 5432, f"ip saddr {ADDRESS['outside']}")
+        self.world.block(side, self.pair.databases[side].port, f"ip saddr {ADDRESS['outside']}")
 
     def block(self, side: str) -> None:
-        self.world.block(side, 5432, "")
+        self.world.block(side, self.pair.databases[side].port, "")
 
     def unblock(self, side: str) -> None:
         self.world.unblock(side)
@@ -116,9 +117,7 @@ class Stage:
         server = self.pair.databases[side]
         mount_disk(server.data.parent, str(shutil.disk_usage(server.data).used + 2**20))
         attempt("dd", "if=/dev/zero", f"of={server.data.parent}/filler", "bs=4k", "count=1000")
-        # The server notices only when it needs a new file for its log.
-        for _ in range(8):
-            holds_within(0, lambda: server.sql("SELECT txid_current(); SELECT pg_switch_wal()"))
+        server.use_disk()
 
     def enlarge(self, side: str) -> None:
         mount_disk(self.pair.databases[side].data.parent, DISK_SIZE)

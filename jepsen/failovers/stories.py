@@ -79,7 +79,7 @@ def settle(stage: Stage, patience_s: float) -> bool:
 
 
 def play(story: Story, system: str, patience_s: float, layout: Layout, world: World) -> Outcome:
-    pair = SYSTEMS[system](world, layout)
+    pair = SYSTEMS[system].set_up(world, layout)
     stage = Stage(pair)
     # Leases and locks reach their steady state.
     time.sleep(5)

@@ -35,7 +35,7 @@ def grammar(layout: Layout) -> dict[str, tuple[str, str]]:
         **dict.fromkeys(["kill_leader", "start_leader"], (f"{leaders}( {leaders})*", f"it takes one or more of {', '.join(layout.coordinators)}, each once")),
         **dict.fromkeys(["on_slowly", "fail_over", "crash", "supervisor", "firewall", "block", "unblock", "fill", "enlarge"], (side, a_side)),
         "signal": (f"{side} (STOP|CONT|TERM|INT|QUIT|KILL)", f"{a_side}, and then STOP, CONT, TERM, INT, QUIT or KILL"),
-        "pg_ctl": (f"{side} (start|stop|restart|promote)", f"{a_side}, and then start, stop, restart or promote"),
+        "by_hand": (f"{side} (start|stop|restart|promote)", f"{a_side}, and then start, stop, restart or promote"),
         **dict.fromkeys(["move", "idle", "busy", "lose_primary"], ("", "it takes no further word")),
     }
 

@@ -1,23 +1,19 @@
-"""A client of PostgreSQL that writes numbered rows, and remembers each answer."""
+"""A client that writes numbered rows, and remembers each answer."""
 
-import ctypes
 import itertools
 import math
 import threading
 import time
-from collections.abc import Iterable
-from contextlib import suppress
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager
 from typing import NamedTuple
 
-from lab.postgres import Postgres
+from lab.postgres import Postgres, connect_by_libpq
+from lab.server import Refusal, Server, Store
 from lab.system import PATIENCE_S, Failure, holds_within, wait_for
 from lab.world import ADDRESS, World, entered
 
-TABLE = "SET synchronous_commit = local; CREATE TABLE writes (name text);"
-CONNECTION_OK, COMMAND_OK = 0, 1
-OPTIONS = "user=postgres connect_timeout=2 tcp_user_timeout=2000 keepalives_idle=1 keepalives_interval=1"
 REGION_AT = {address: region for region, address in ADDRESS.items()}
-IGNORE_NOTICE = ctypes.CFUNCTYPE(None, ctypes.c_void_p, ctypes.c_char_p)(lambda *_: None)
 clients = itertools.count()
 
 
@@ -29,18 +25,14 @@ class Write(NamedTuple):
     acknowledged: float
 
 
-def any_of(*servers: Postgres) -> str:
-    return f"host={','.join(one.host for one in servers)} port={','.join(str(one.port) for one in servers)}"
-
-
 def span_s(writes: list[Write]) -> float:
     """The time that these writes certainly span."""
     return max(0, max(one.sent for one in writes) - min(one.acknowledged for one in writes)) if writes else 0
 
 
-def find_lost(writes: Iterable[Write], server: Postgres) -> list[Write]:
+def find_lost(writes: Iterable[Write], server: Server) -> list[Write]:
     acknowledged = list(writes)
-    kept = set(server.sql("SELECT name FROM writes").split())
+    kept = server.rows()
     return [one for one in acknowledged if one.row not in kept]
 
 
@@ -51,13 +43,13 @@ def find_late(writes: list[Write], old: str) -> list[Write]:
 
 
 class Client:
-    """Keeps its connection until an error, and repeats no write. Beside a server, and with only that in `hosts`, it is its witness."""
+    """Keeps its connection until an error, and repeats no write. Beside a server, and with only that in `servers`, it is its witness."""
 
-    def __init__(self, world: World, hosts: str, region: str = "outside", interval_s: float = 0.1, settings: str = "", is_witness: bool = False) -> None:
-        self.world, self.region = world, region
+    def __init__(self, world: World, servers: Sequence[Server] | str, region: str = "outside", interval_s: float = 0.1, settings: str = "", is_witness: bool = False) -> None:
+        """A text has the `host` and the `port` of PostgreSQL."""
+        self.world, self.servers, self.region, self.settings = world, servers, region, settings
         # A witness stays connected to a standby, which costs far less than ten logins a second.
         self.is_witness = is_witness
-        self.login = f"{hosts} {OPTIONS} target_session_attrs={'any' if self.is_witness else 'read-write'} options='{settings}'"
         self.writes: list[Write] = []
         self.errors: list[str] = []
         self.is_refused = False
@@ -65,30 +57,42 @@ class Client:
         self.turn = threading.Lock()
         threading.Thread(target=self.keep_writing, args=(next(clients), interval_s), daemon=True).start()
 
+    @contextmanager
+    def connect(self, number: int) -> Iterator[tuple[str, Store]]:
+        """The address that has answered, and its connection. PostgreSQL's library chooses the server itself."""
+        servers = self.servers
+        if not isinstance(servers, str) and isinstance(servers[0], Postgres):
+            servers = f"host={','.join(one.host for one in servers)} port={','.join(str(one.port) for one in servers)}"
+        if isinstance(servers, str):
+            with connect_by_libpq(f"{servers} target_session_attrs={'any' if self.is_witness else 'read-write'} options='{self.settings}'") as found:
+                yield found
+        else:
+            server = servers[number % len(servers)]
+            with server.connect() as store:
+                yield server.host, store
+
     def keep_writing(self, name: int, interval_s: float) -> None:
-        pq = ctypes.CDLL("libpq.so.5")
-        pq.PQconnectdb.restype = pq.PQexec.restype = ctypes.c_void_p
-        pq.PQhostaddr.restype = pq.PQerrorMessage.restype = ctypes.c_char_p
-        connection = ctypes.c_void_p()
+        connection, attempts = ExitStack(), itertools.count()
+        store: Store | None = None
         for number in itertools.count():
             time.sleep(interval_s)
             with self.turn:
-                if not connection and self.region not in self.world.off:
-                    with suppress(Failure, OSError), entered(self.region):
-                        connection = ctypes.c_void_p(pq.PQconnectdb(self.login.encode()))
-                        pq.PQsetNoticeProcessor(connection, IGNORE_NOTICE, None)
-                row, sent, result = f"{name}/{number}", time.monotonic(), ctypes.c_void_p()
-                if pq.PQstatus(connection) == CONNECTION_OK:
-                    result = ctypes.c_void_p(pq.PQexec(connection, f"INSERT INTO writes VALUES ('{row}')".encode()))
-                self.is_refused = pq.PQresultStatus(result) != COMMAND_OK
-                if not self.is_refused:
-                    self.writes.append(Write(row, REGION_AT[pq.PQhostaddr(connection).decode()], sent, time.monotonic()))
-                else:
-                    self.errors.append(pq.PQerrorMessage(connection).decode())
-                    if not self.is_witness or pq.PQstatus(connection) != CONNECTION_OK:
-                        pq.PQfinish(connection)
-                        connection = ctypes.c_void_p()
-                pq.PQclear(result)
+                try:
+                    if not store:
+                        if self.region in self.world.off:
+                            raise Failure("its host is off")
+                        connection.enter_context(entered(self.region))
+                        address, store = connection.enter_context(self.connect(next(attempts)))
+                    row, sent = f"{name}/{number}", time.monotonic()
+                    store(row)
+                    self.writes.append(Write(row, REGION_AT[address], sent, time.monotonic()))
+                    self.is_refused = False
+                except (Failure, OSError) as error:
+                    self.errors.append(str(error))
+                    self.is_refused = True
+                    if not (self.is_witness and isinstance(error, Refusal)):
+                        connection.close()
+                        store = None
 
     def side(self, within_s: float = 1) -> str | None:
         """The side that has taken a recent write."""
@@ -99,11 +103,11 @@ class Client:
         if not holds_within(PATIENCE_S, lambda: len(self.writes) >= before + count, interval_s=0.05):
             raise Failure(f"the client does not write; its last error: {''.join(self.errors[-1:])}")
 
-    def await_rows(self, server: Postgres) -> None:
+    def await_rows(self, server: Server) -> None:
         newest = self.writes[-1].row
-        wait_for(f"the newest row in {server.region}", lambda: server.sql(f"SELECT name FROM writes WHERE name = '{newest}'"))
+        wait_for(f"the newest row in {server.region}", lambda: newest in server.rows())
 
-    def lost(self, server: Postgres) -> list[Write]:
+    def lost(self, server: Server) -> list[Write]:
         return find_lost(self.writes, server)
 
     def gaps(self, since: float) -> list[float]:

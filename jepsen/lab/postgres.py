@@ -1,17 +1,52 @@
 """A PostgreSQL server in a region."""
 
+import ctypes
 import os
-import signal
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Self
 
-from lab.system import Json, find_pids, run, send, wait_for
-from lab.world import ADDRESS, ROOT, inside
+from lab.server import Refusal, Server, Store
+from lab.system import Failure, Json, find_pids, holds_within, run, wait_for
+from lab.world import ROOT, inside
 
 BIN = Path(os.environ.get("PGBIN", "/usr/lib/postgresql/15/bin"))
 NEEDS = [f"{BIN}/initdb"]
 AS_POSTGRES = ["setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups"]
 ACCESS = [f"{kind} trust" for kind in ("local all all", "local replication all", "host all all all", "host replication all all")]
+TABLE = "SET synchronous_commit = local; CREATE TABLE writes (name text);"
+STORY_SETTINGS = {"shared_buffers": "16MB", "wal_keep_size": "128MB", "max_wal_size": "128MB"}
+CONNECTION_OK, COMMAND_OK = 0, 1
+CLIENT_OPTIONS = "user=postgres connect_timeout=2 tcp_user_timeout=2000 keepalives_idle=1 keepalives_interval=1"
+IGNORE_NOTICE = ctypes.CFUNCTYPE(None, ctypes.c_void_p, ctypes.c_char_p)(lambda *_: None)
+
+
+@contextmanager
+def connect_by_libpq(login: str) -> Iterator[tuple[str, Store]]:
+    """The address that has answered, and its connection."""
+    pq = ctypes.CDLL("libpq.so.5")
+    pq.PQconnectdb.restype = pq.PQexec.restype = ctypes.c_void_p
+    pq.PQhostaddr.restype = pq.PQerrorMessage.restype = ctypes.c_char_p
+    connection = ctypes.c_void_p(pq.PQconnectdb(f"{login} {CLIENT_OPTIONS}".encode()))
+    pq.PQsetNoticeProcessor(connection, IGNORE_NOTICE, None)
+
+    def error() -> Failure:
+        return (Refusal if pq.PQstatus(connection) == CONNECTION_OK else Failure)(pq.PQerrorMessage(connection).decode())
+
+    def store(row: str) -> None:
+        result = ctypes.c_void_p(pq.PQexec(connection, f"INSERT INTO writes VALUES ('{row}')".encode()))
+        status = pq.PQresultStatus(result)
+        pq.PQclear(result)
+        if status != COMMAND_OK:
+            raise error()
+
+    try:
+        if pq.PQstatus(connection) != CONNECTION_OK:
+            raise error()
+        yield pq.PQhostaddr(connection).decode(), store
+    finally:
+        pq.PQfinish(connection)
 
 
 def make_folder(path: Path) -> Path:
@@ -19,12 +54,45 @@ def make_folder(path: Path) -> Path:
     return path
 
 
-class Postgres:
+class Postgres(Server):
     """`create` and `copy` bring the server into being, unless Patroni does."""
 
     def __init__(self, region: str, port: int = 5432, folder: Path = ROOT) -> None:
-        self.region, self.host, self.port = region, ADDRESS[region], port
-        self.data, self.log = folder / f"postgres-{region}-{port}", ROOT / f"postgres-{region}-{port}.log"
+        super().__init__(region, port, folder / f"postgres-{region}-{port}")
+        self.log = ROOT / f"postgres-{region}-{port}.log"
+
+    def begin(self, primary: Self | None, is_synchronous: bool) -> None:
+        if primary:
+            self.copy(primary.login())
+        else:
+            settings = STORY_SETTINGS | {"unix_socket_directories": "@postgres", "synchronous_standby_names": "*" if is_synchronous else ""}
+            self.create("".join(f"{key} = '{value}'\n" for key, value in settings.items()), "--data-checksums").sql(TABLE)
+
+    def service(self, servers: list[Self], is_synchronous: bool) -> Json:
+        return managed_spec(*servers, synchronous=is_synchronous)
+
+    def launch(self) -> None:
+        self.control("start", "--no-wait", check=False)
+
+    def by_hand(self, verb: str) -> None:
+        self.control(verb, check=False)
+
+    @contextmanager
+    def connect(self) -> Iterator[Store]:
+        with connect_by_libpq(self.login()) as (_, store):
+            yield store
+
+    def rows(self) -> set[str]:
+        return set(self.sql("SELECT name FROM writes").split())
+
+    def count_copies(self, is_synchronous: bool) -> int:
+        states = self.sql("SELECT sync_state FROM pg_stat_replication WHERE state = 'streaming' AND reply_time > now() - interval '11s'")
+        return sum((state != "async") == is_synchronous for state in states.split())
+
+    def use_disk(self) -> None:
+        """It notices only when it needs a new file for its log."""
+        for _ in range(8):
+            holds_within(0, lambda: self.sql("SELECT txid_current(); SELECT pg_switch_wal()"))
 
     def create(self, settings: str = "", *flags: object) -> Self:
         """Starts a new primary. `flags` go to initdb."""
@@ -64,10 +132,6 @@ class Postgres:
 
     def process(self, title: str) -> int:
         return wait_for(f"the {title} in {self.region}", lambda: find_pids("--parent", self.pids()[0], "--full", title))[0]
-
-    def kill(self) -> None:
-        send(self.pids()[:1], signal.SIGSTOP)
-        send(self.pids(), signal.SIGKILL)
 
     def login(self, name: str = "") -> str:
         """A connection string. A standby connects under its `name`."""

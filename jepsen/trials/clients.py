@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from datetime import datetime
 
-from lab.client import Client, any_of
+from lab.client import Client
 from lab.cluster import Cluster
 from lab.postgres import BIN, NEEDS, Postgres, make_folder
 from lab.servers import Haproxy
@@ -199,7 +199,7 @@ def receipts(shop: Shop) -> None:
     for number in range(FAILOVERS):
         await_canaries(shop)
         old, new = shop.primary, shop.standby
-        north = Client(shop.world, any_of(old, new), region="north")
+        north = Client(shop.world, [old, new], region="north")
         north.await_writes()
         sender = old.process("walsender")
         send([sender], signal.SIGSTOP)

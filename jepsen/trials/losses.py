@@ -6,10 +6,10 @@ import time
 from collections.abc import Callable
 from functools import partial
 
-from lab.client import TABLE, Client, any_of
+from lab.client import Client
 from lab.cluster import Cluster
 from lab.link import Link
-from lab.postgres import AS_POSTGRES, BIN, NEEDS, Postgres
+from lab.postgres import AS_POSTGRES, BIN, NEEDS, TABLE, Postgres
 from lab.system import Json, run, send, wait_for
 from lab.world import World, inside
 from trials.trial import Group
@@ -44,7 +44,7 @@ class Pair:
                 library = glob.glob("/usr/lib/*/faketime/libfaketime.so.1")[0]
                 faked = ["env", f"LD_PRELOAD={library}", f"FAKETIME={'+1h' if kind.endswith('fast') else '-1h'}", "DONT_FAKE_MONOTONIC=1"]
                 run(*inside(server.region), *AS_POSTGRES, *faked, BIN / "pg_ctl", "start", "-D", server.data, "-l", server.log)
-        self.client = Client(world, any_of(self.east), interval_s=0.05, settings="-csynchronous_commit=off" * (kind == "careless"))
+        self.client = Client(world, [self.east], interval_s=0.05, settings="-csynchronous_commit=off" * (kind == "careless"))
         self.register(names_home=kind == "named")
 
     def register(self, names_home: bool) -> None:

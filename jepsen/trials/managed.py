@@ -7,9 +7,9 @@ import subprocess
 import time
 from pathlib import Path
 
-from lab.client import TABLE, Client, any_of
+from lab.client import Client
 from lab.cluster import Cluster, find_processes
-from lab.postgres import NEEDS, Postgres, kit_values, make_folder, managed_spec
+from lab.postgres import NEEDS, TABLE, Postgres, kit_values, make_folder, managed_spec
 from lab.system import Json, cpu_seconds, run, wait_for
 from lab.world import ROOT, World, frozen, inside, mount_disk
 from trials.trial import Group, Suite
@@ -33,7 +33,7 @@ class Shop:
         for server in (self.east, self.west):
             self.cluster.start_keeper(server.region, f"--protect shop={server.port}")
         self.cluster.apply("Notification", "oncall", on=["needs_person"], command=f'echo "$BATON_PARAM_REASON" >> {PAGES}')
-        self.client = Client(world, any_of(self.east, self.west))
+        self.client = Client(world, [self.east, self.west])
 
     def manage(self, **values: object) -> None:
         self.cluster.apply("Service", "shop", **managed_spec(self.east, self.west, **values))
@@ -166,7 +166,7 @@ def replaced_and_pruned(shop: Shop) -> None:
     shop.west = shop.standby = Postgres("north")
     shop.cluster.start_keeper("north", "--protect shop=5432")
     shop.cluster.apply("Service", "shop", **managed_spec(shop.east, shop.west))
-    shop.client = Client(shop.world, any_of(shop.east, shop.west))
+    shop.client = Client(shop.world, [shop.east, shop.west])
     shop.await_whole()
     shop.move()
     shop.move()

@@ -4,9 +4,9 @@ import json
 import os
 
 from lab import postgres
-from lab.client import TABLE, Client
+from lab.client import Client
 from lab.cluster import Cluster
-from lab.postgres import BIN, Postgres
+from lab.postgres import BIN, TABLE, Postgres
 from lab.servers import Knot, request, start_alerting, start_etcd, start_patroni
 from lab.system import EXAMPLES, Json, run, wait_for
 from lab.world import ADDRESS, World, install

@@ -10,9 +10,9 @@ import time
 from functools import partial
 from pathlib import Path
 
-from lab.client import TABLE, Client, any_of
+from lab.client import Client
 from lab.cluster import Cluster
-from lab.postgres import AS_POSTGRES, BIN, NEEDS, Postgres, kit_values, make_folder
+from lab.postgres import AS_POSTGRES, BIN, NEEDS, TABLE, Postgres, kit_values, make_folder
 from lab.system import Json, edit, find_pids, run, send, wait_for
 from lab.world import ROOT, World, frozen, mount_disk
 from trials.trial import Group, Suite
@@ -34,7 +34,7 @@ class Shop:
         # A rebuild must keep the other port.
         self.west = self.standby = Postgres("west", 5433).copy(self.east.login(name), "", *flags)
         self.cluster.register_kit("postgres", kit_values(self.east, self.west) | (values or {}))
-        self.client = Client(self.world, any_of(self.east, self.west))
+        self.client = Client(self.world, [self.east, self.west])
         self.check_client()
         self.cluster.await_ready("shop-move")
 

@@ -4,9 +4,9 @@ import time
 
 from lab import postgres
 from lab.backups import Backups
-from lab.client import TABLE, Client, Write, any_of, find_late, span_s
+from lab.client import Client, Write, find_late, span_s
 from lab.cluster import Cluster
-from lab.postgres import Postgres, kit_values
+from lab.postgres import TABLE, Postgres, kit_values
 from lab.servers import Knot
 from lab.system import EXAMPLES, edit, run
 from lab.world import ROOT, World, frozen, inside, install, mount_disk, write_file
@@ -45,7 +45,7 @@ class Shop:
         self.cluster.baton("apply", "shop")
         self.cluster.baton("trigger", "disable", "shop-down", "--reason", "the trials start that failover themselves")
         self.client = Client(world, f"host={NAME} port=5000")
-        self.witnesses = [Client(world, any_of(server), server.region) for server in (self.east, self.west)]
+        self.witnesses = [Client(world, [server], server.region) for server in (self.east, self.west)]
         self.client.await_writes(10)
         self.cluster.await_ready("shop-move")
         self.moved_at = 0.0

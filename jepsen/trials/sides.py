@@ -3,9 +3,9 @@
 import os
 from pathlib import Path
 
-from lab.client import TABLE, Client, any_of
+from lab.client import Client
 from lab.cluster import Cluster
-from lab.postgres import NEEDS, Postgres, managed_spec
+from lab.postgres import NEEDS, TABLE, Postgres, managed_spec
 from lab.system import Failure, Json, wait_for
 from lab.world import PROGRAMS, REGIONS, ROOT, World, install
 from trials.trial import Group, Suite
@@ -20,7 +20,7 @@ class Shop:
         self.world, self.cluster = world, Cluster(world, "regional", regions=regions)
         self.servers = {region: Postgres(region) for region in regions}
         self.servers["east"].create("unix_socket_directories='@postgres'\n" + settings).sql(TABLE)
-        self.client = Client(world, any_of(*self.servers.values()))
+        self.client = Client(world, list(self.servers.values()))
 
     def keep(self, *regions: str) -> None:
         for region in regions:

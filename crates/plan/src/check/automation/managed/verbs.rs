@@ -182,7 +182,7 @@ fn as_template(name: &str, verb: &Node, sides: &[ManagedSide]) -> Node {
     let given: &[&str] = match name {
         "follow" => &[DISCARD],
         "synchronize" => &[COMMITS, COPIES],
-        "prepare" | "route" => &["standby-host", "standby-port"],
+        "prepare" | "route" | "stop" => &["standby-host", "standby-port"],
         _ => &[],
     };
     let own = sides.iter().take(1).flat_map(|side| side.values.keys().map(String::as_str));

@@ -1,0 +1,4 @@
+. ./prelude.sh
+. ../drivers/server.sh
+. ../drivers/redis.sh
+bring_up

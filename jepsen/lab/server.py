@@ -1,0 +1,104 @@
+"""What stories and clients need from a replicated server of any kind."""
+
+import os
+import signal
+import subprocess
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager
+from pathlib import Path
+from typing import Self
+
+from lab.system import Failure, Json, send, wait_for
+from lab.world import ADDRESS, ROOT, inside
+
+# Stores one row, or raises `Failure` or `OSError`.
+Store = Callable[[str], object]
+# The time that a client waits for a connection or an answer.
+CLIENT_TIMEOUT_S = 2
+
+
+class Refusal(Failure):
+    """The server has refused a row, and keeps the connection."""
+
+
+class Server(ABC):
+    def __init__(self, region: str, port: int, data: Path) -> None:
+        self.region, self.host, self.port, self.data = region, ADDRESS[region], port, data
+
+    @abstractmethod
+    def begin(self, primary: Self | None, is_synchronous: bool) -> None:
+        """Creates and starts a primary that has a place for rows, or else a copy of `primary`."""
+
+    @abstractmethod
+    def service(self, servers: list[Self], is_synchronous: bool) -> Json:
+        """The `spec` of a service that fails over by itself between these servers."""
+
+    @abstractmethod
+    def launch(self) -> None:
+        """Starts the server as its unit would, and does not wait."""
+
+    @abstractmethod
+    def by_hand(self, verb: str) -> None:
+        """What a person does to `start`, `stop`, `restart` or `promote` it."""
+
+    @abstractmethod
+    def connect(self) -> AbstractContextManager[Store]: ...
+
+    @abstractmethod
+    def rows(self) -> set[str]: ...
+
+    @abstractmethod
+    def count_copies(self, is_synchronous: bool) -> int:
+        """The copies that receive its writes in this way."""
+
+    def pids(self) -> list[int]:
+        """The processes that run in its data directory. The first is the oldest."""
+
+        def find() -> Iterator[int]:
+            for folder in Path("/proc").glob("[0-9]*"):
+                try:
+                    if os.readlink(folder / "cwd") == str(self.data):
+                        yield int(folder.name)
+                except OSError:
+                    continue
+
+        return sorted(find())
+
+    def kill(self) -> None:
+        send(self.pids()[:1], signal.SIGSTOP)
+        send(self.pids(), signal.SIGKILL)
+
+    def use_disk(self) -> None:
+        """Makes the server notice a full disk."""
+        return None
+
+    def side(self, **values: object) -> Json:
+        return {"region": self.region, "agent": f"{self.region}-1", "host": self.host, "with": {key: str(value) for key, value in values.items()}}
+
+
+class Daemon(Server):
+    """A server that SIGTERM stops cleanly."""
+
+    @abstractmethod
+    def promote(self) -> None: ...
+
+    @abstractmethod
+    def await_start(self) -> None: ...
+
+    def by_hand(self, verb: str) -> None:
+        if verb in ("stop", "restart"):
+            send(self.pids()[:1], signal.SIGTERM)
+            stopping = set(self.pids())
+            wait_for("the end of the server", lambda: stopping.isdisjoint(self.pids()), interval_s=0.02)
+        if verb in ("start", "restart"):
+            self.launch()
+            self.await_start()
+        if verb == "promote":
+            self.promote()
+
+    def spawn(self, *words: object) -> None:
+        """A supervisor starts no second server."""
+        if not self.pids():
+            with open(ROOT / f"server-{self.region}.log", "ab") as log:
+                subprocess.Popen(["setsid", "--fork", *inside(self.region), *map(str, words)], stdin=subprocess.DEVNULL, stdout=log, stderr=log).wait()
