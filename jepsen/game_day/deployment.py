@@ -5,8 +5,8 @@ import shutil
 from pathlib import Path
 
 from game_day.desk import Desk
-from lab.manual import KIT_VALUES, MANUAL, PASSWORD, UNIT, require_keeper, start_postgres
-from lab.system import wait_for
+from lab.manual import KIT_VALUES, PASSWORD, UNIT, require_keeper, start_postgres
+from lab.system import FIXTURES, wait_for
 from lab.world import ADDRESS
 
 BALANCER = f"{ADDRESS['north']}:9999"
@@ -60,8 +60,10 @@ def deploy(desk: Desk) -> None:
     desk.baton(f"plan new --from postgres recovery/db {KIT_VALUES} --param automatic=true")
     desk.baton(f"plan new --from active-active recovery/web --param balancers={BALANCER} --param watch=2")
     # A scheduled drill would be an event of its own.
-    desk.north.do(rf"""cd recovery; mkdir cache; cp {MANUAL}/scenarios/redis/*.yaml cache; cp /opt/shop/*.yaml .; rm */*drill.yaml
+    desk.north.do(r"""cd recovery; mkdir cache; cp /opt/shop/*.yaml .; rm */*drill.yaml
         sed -i 's/needs: \[]/needs: [db, cache]/' web/service.yaml""")
+    for file in (FIXTURES / "redis").iterdir():
+        desk.north.write(f"/root/recovery/cache/{file.name}", file.read_text())
     for host in desk.sides:
         desk.let_agent_operate_postgres(host, "recovery/db")
         desk.start_keeper(host, "--protect db=5432 --protect cache=6379")

@@ -12,6 +12,7 @@ from lab.system import Failure, Json, find_pids, holds_within, run, wait_for
 from lab.world import ROOT, inside
 
 BIN = Path(os.environ.get("PGBIN", "/usr/lib/postgresql/15/bin"))
+NEWEST_BIN = Path("/opt/postgres/bin")
 NEEDS = [f"{BIN}/initdb"]
 AS_POSTGRES = ["setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups"]
 ACCESS = [f"{kind} trust" for kind in ("local all all", "local replication all", "host all all all", "host replication all all")]
@@ -57,9 +58,9 @@ def make_folder(path: Path) -> Path:
 class Postgres(Server):
     """`create` and `copy` bring the server into being, unless Patroni does."""
 
-    def __init__(self, region: str, port: int = 5432, folder: Path = ROOT) -> None:
+    def __init__(self, region: str, port: int = 5432, folder: Path = ROOT, programs: Path = BIN) -> None:
         super().__init__(region, port, folder / f"postgres-{region}-{port}")
-        self.log = ROOT / f"postgres-{region}-{port}.log"
+        self.programs, self.log = programs, ROOT / f"postgres-{region}-{port}.log"
 
     def begin(self, primary: Self | None, is_synchronous: bool) -> None:
         if primary:
@@ -112,7 +113,7 @@ class Postgres(Server):
         return self
 
     def run(self, tool: str, *words: object, check: bool = True) -> str:
-        return run(*inside(self.region), *AS_POSTGRES, BIN / tool, *words, check=check)
+        return run(*inside(self.region), *AS_POSTGRES, self.programs / tool, *words, check=check)
 
     def control(self, *words: str, check: bool = True) -> None:
         self.run("pg_ctl", *words, "-D", self.data, "-l", self.log, check=check)

@@ -11,6 +11,8 @@ from typing import Any, TypeVar
 
 PROJECT = Path(__file__).resolve().parents[2]
 EXAMPLES = PROJECT / "cluster/scenarios"
+# The files that users of earlier releases have copied.
+FIXTURES = PROJECT / "jepsen/fixtures"
 PATIENCE_S = 180
 
 Json = dict[str, Any]

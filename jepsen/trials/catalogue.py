@@ -5,6 +5,7 @@ from trials import (
     clients,
     copies,
     drills,
+    drivers,
     failover,
     faults,
     haproxy_kit,
@@ -12,7 +13,7 @@ from trials import (
     keepers,
     losses,
     managed,
-    mysql,
+    mysql_example,
     own_failover,
     patroni,
     postgres_kit,
@@ -22,7 +23,7 @@ from trials import (
 )
 from trials.trial import Trial
 
-MODULES = [managed, sides, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, keepers, mysql, patroni, copies, losses, readiness, faults, predictions]
+MODULES = [managed, sides, drivers, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, keepers, mysql_example, patroni, copies, losses, readiness, faults, predictions]
 TRIALS: dict[str, Trial] = {name: trial for module in MODULES for name, trial in module.group.trials.items()}
 
 

@@ -13,11 +13,11 @@ from threading import Event
 
 from lab.cluster import Cluster
 from lab.servers import request
-from lab.system import EXAMPLES, Json, attempt, edit, run, wait_for
+from lab.system import FIXTURES, Json, attempt, edit, run, wait_for
 from lab.world import ADDRESS, PROGRAMS, REGIONS, ROOT, World, entered, inside, install, mount_disk, write_file
 from trials.trial import Group, Suite
 
-FILES = EXAMPLES / "redis"
+FILES = FIXTURES / "redis"
 SIDES = ["east", "west"]
 PLAIN_KEEPER = f"baton keeper --region east --listen {ADDRESS['east']}:7006 --protect web=80 --servers {ADDRESS['east']}:7001 --data-dir plain".split()
 

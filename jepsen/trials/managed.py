@@ -3,13 +3,14 @@
 import os
 import re
 import shutil
+import signal
 import subprocess
 import time
 from pathlib import Path
 
 from lab.client import Client
 from lab.cluster import Cluster, find_processes
-from lab.postgres import NEEDS, TABLE, Postgres, kit_values, make_folder, managed_spec
+from lab.postgres import BIN, NEEDS, NEWEST_BIN, TABLE, Postgres, kit_values, make_folder, managed_spec
 from lab.system import Json, cpu_seconds, run, wait_for
 from lab.world import ROOT, World, frozen, inside, mount_disk
 from trials.trial import Group, Suite
@@ -23,12 +24,12 @@ PAGES = ROOT / "pages"
 class Shop:
     """A primary in east, and keepers for both sides."""
 
-    def __init__(self, world: World, settings: str = "", disk_size: str | None = None) -> None:
+    def __init__(self, world: World, settings: str = "", disk_size: str | None = None, programs: Path = BIN) -> None:
         self.world, self.cluster = world, Cluster(world, "regional")
         make_folder(ARCHIVE)
-        self.east = self.primary = Postgres("east", folder=mount_disk(ROOT / "disk", disk_size) if disk_size else ROOT).create("unix_socket_directories='@postgres'\n" + settings)
+        self.east = self.primary = Postgres("east", folder=mount_disk(ROOT / "disk", disk_size) if disk_size else ROOT, programs=programs).create("unix_socket_directories='@postgres'\n" + settings)
         # An empty side must not keep the primary's port.
-        self.west = self.standby = Postgres("west", 5433)
+        self.west = self.standby = Postgres("west", 5433, programs=programs)
         self.east.sql(TABLE)
         for server in (self.east, self.west):
             self.cluster.start_keeper(server.region, f"--protect shop={server.port}")
@@ -238,6 +239,69 @@ def slots(shop: Shop) -> None:
         shop.move()
         shop.client.await_rows(north)
         assert "north" in shop.primary.sql("SELECT application_name FROM pg_stat_replication")
+
+
+FAILOVER_SLOTS = "wal_level=logical\nhot_standby_feedback=on\nsync_replication_slots=on\nsynchronized_standby_slots=standby"
+
+
+@group.trial(REWINDS + FAILOVER_SLOTS, None, NEWEST_BIN, needs=(f"{NEWEST_BIN}/postgres",))
+def newest_settings(shop: Shop) -> None:
+    """Each primary gets the slot for which its subscribers wait, also after that has timed out."""
+
+    def await_slot() -> None:
+        wait_for("the slot", lambda: shop.primary.sql("SELECT slot_name FROM pg_replication_slots WHERE active") == "standby")
+
+    shop.manage(bin=str(NEWEST_BIN))
+    await_slot()
+    shop.move()
+    await_slot()
+    shop.west.set("idle_replication_slot_timeout", "1s")
+    shop.world.power_off("east")
+    shop.west.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
+    wait_for("the timeout", lambda: shop.west.sql("CHECKPOINT; SELECT invalidation_reason FROM pg_replication_slots"))
+    shop.west.set("idle_replication_slot_timeout", "0")
+    shop.boot("east")
+    await_slot()
+    shop.manage(bin=str(NEWEST_BIN), synchronous=True)
+    with open(shop.east.data / "postgresql.conf", "a") as file:
+        file.write("allow_alter_system=off\n")
+    shop.east.control("reload")
+    wait_for("a no", lambda: "allow_alter_system" in shop.cluster.baton("ready", "shop-move", check=False))
+
+
+@group.trial(REWINDS, "500m")
+def volume_is_detached(shop: Shop) -> None:
+    shop.manage()
+    with shop.client.turn:
+        shop.client.await_rows(shop.west)
+        with frozen(shop.world.processes["agent", "east"].pid):
+            shop.east.kill()
+            run("umount", "--lazy", ROOT / "disk")
+    shop.swap()
+
+
+@group.trial(REWINDS)
+def backend_outlives_its_server(shop: Shop) -> None:
+    """The server cannot start while that process has its memory."""
+    shop.manage()
+    with frozen(shop.east.process("checkpointer")):
+        with shop.client.turn:
+            shop.client.await_rows(shop.west)
+            os.kill(shop.east.pids()[0], signal.SIGKILL)
+        wait_for("the failover", lambda: shop.client.side() == "west")
+    shop.swap()
+
+
+@group.trial(REWINDS + "statement_timeout=100")
+def short_statement_timeout(shop: Shop) -> None:
+    shop.manage()
+    shop.move()
+    with shop.client.turn:
+        shop.client.await_rows(shop.east)
+        shop.world.power_off("west")
+    shop.swap()
+    wait_for("the failover", lambda: shop.client.side() == "east")
+    shop.boot("west")
 
 
 @group.trial()

@@ -1,5 +1,5 @@
 # A MySQL replica takes over, with the team's own commands around it: one that may forbid it before, and others that tell how it went.
-# Its tools are stand-ins. For real servers, begin with ../mysql, which also has a service and measures the loss.
+# Its tools are stand-ins. For real servers, use the driver `mysql`, which measures the loss.
 # accept B107: the tools of this plan work from every region
 apiVersion: baton/v1
 kind: Plan

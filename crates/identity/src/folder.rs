@@ -90,7 +90,10 @@ impl Folder {
     pub fn servers_after(&self, first: &[String]) -> Vec<String> {
         let stored = self.read(SERVERS).unwrap_or_default();
         let mut servers = Vec::new();
-        for server in first.iter().map(String::as_str).chain(stored.split(',').map(str::trim)) {
+        let lines = stored.trim_start_matches('\u{feff}').lines().filter_map(|line| line.split('#').next());
+        for server in
+            first.iter().map(String::as_str).chain(lines.flat_map(|line| line.split(',')).map(str::trim))
+        {
             if !server.is_empty() && !servers.iter().any(|known| known == server) {
                 servers.push(server.to_owned());
             }

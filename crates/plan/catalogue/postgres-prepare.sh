@@ -30,8 +30,15 @@ check_standby() {
   names=$(run_sql "$standby" 'SHOW synchronous_standby_names')
   [ "$(standbys_needed "$names")" -le 1 ] ||
     object "commits on the new primary would wait for $names, but only the old one follows it; lower synchronous_standby_names on the standby"
+  [ -z "$names" ] && [ "${BATON_PARAM_SYNCHRONOUS-}" != true ] || [ "$(run_sql "$standby" "SELECT current_setting('allow_alter_system', true)")" != off ] ||
+    object "commits on the new primary could not go on without a standby, because allow_alter_system is off; turn it on in both servers"
+  slots=$(run_sql "$standby" "SELECT current_setting('synchronized_standby_slots', true)")
+  case ${is_named-false}/$slots in true/?* | *,*)
+    object "the subscribers of the new primary would wait for the slots $slots; Baton can provide only one such slot, and only for two sides" ;;
+  esac
   # A real move goes on: a stop ends the subscriptions, and a refusal would only prolong an outage.
   [ "$mode/$has_keeper" = ready/true ] || return 0
+  [ -x "$bin/pg_waldump" ] || refuse "$bin lacks pg_waldump, which an automatic rebuild needs; install PostgreSQL's package contrib"
   feeds=$(run_sql "$standby" "SELECT string_agg(subname, ', ') FROM pg_subscription WHERE subenabled")
   [ -z "$feeds" ] ||
     refuse "a primary that its lease has closed would go on consuming the subscriptions $feeds, and the new one would skip those rows; disable them, or use the kit without automatic=true"

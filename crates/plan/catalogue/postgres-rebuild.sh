@@ -236,7 +236,12 @@ configure() {
   done
   slot=$(own_setting primary_slot_name)
   if [ -z "$slot" ] && [ -n "$(ask 'SHOW primary_slot_name')" ]; then slot=$own_slot; set_own primary_slot_name "$slot"; fi
-  [ -z "$slot" ] || ask "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = :'a' AND restart_lsn IS NULL AND NOT active;
+  # The primary sends its subscribers nothing until this slot has the data.
+  wanted=$(ask "SELECT name FROM btrim(current_setting('synchronized_standby_slots', true), ' \"') name
+    WHERE name ~ '^\w+\$' AND NOT $is_named AND name NOT IN (SELECT slot_name::text FROM pg_replication_slots WHERE active)")
+  [ -z "$wanted" ] || { slot=$wanted; set_own primary_slot_name "$slot"; }
+  [ -z "$slot" ] || ask "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots slot
+      WHERE slot_name = :'a' AND NOT active AND (restart_lsn IS NULL OR to_jsonb(slot) ->> 'invalidation_reason' IS NOT NULL);
     SELECT pg_create_physical_replication_slot(:'a', true) WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = :'a')" "$slot" >/dev/null
 }
 

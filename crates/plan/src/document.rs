@@ -2,6 +2,7 @@
 //! so the parser can be replaced here.
 
 mod saved;
+mod stream;
 mod syntax;
 
 use serde::Deserialize;
@@ -10,6 +11,7 @@ use serde_saphyr::{Location, Spanned};
 
 pub use saved::decoded;
 pub(crate) use saved::{odd_space, odd_space_between};
+pub use stream::{FilePart, split as split_documents};
 pub(crate) use syntax::odd_space_fault;
 
 use crate::fault::Fault;

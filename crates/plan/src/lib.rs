@@ -89,7 +89,7 @@ pub use check::{
 };
 pub use check_report::{CheckReport, CheckedFile, InFile};
 pub use diff::{Change, diff};
-pub use document::{MAX_BYTES, decoded, parse_yaml};
+pub use document::{FilePart, MAX_BYTES, decoded, parse_yaml, split_documents};
 pub use draw::{Format, draw, draw_run, draw_with_status};
 pub use entries::{PlanField, entries};
 pub use explain::{explain, key_paths};

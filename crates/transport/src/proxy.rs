@@ -44,7 +44,11 @@ impl Proxy {
         {
             return Err("BATON_PROXY is not valid; write http://HOST:PORT, or http://USER:PASSWORD@HOST:PORT with a percent-encoded password".into());
         }
-        Ok(intercept(exceptions).map(|via| Proxy { via, target: target.clone() }))
+        // As curl reads them. The library takes `*` only for names, and only commas between the entries.
+        let exceptions = Vec::from_iter(exceptions.split([',', ' ', '\t', '\n']));
+        Ok(intercept(&exceptions.join(","))
+            .filter(|_| !exceptions.contains(&"*"))
+            .map(|via| Proxy { via, target: target.clone() }))
     }
 
     /// Opens the connection for a request, and sends nothing to the target. For `https`, it is a tunnel that still needs TLS.
@@ -81,7 +85,7 @@ mod tests {
     #[test]
     fn loopback_and_exceptions_are_direct() {
         let is_direct = |url: &str| {
-            Proxy::choose(&url.parse().unwrap(), "proxy.test:3128", "shop.test, 192.0.2.0/24")
+            Proxy::choose(&url.parse().unwrap(), "proxy.test:3128", "mail.test shop.test, 192.0.2.0/24")
                 .unwrap()
                 .is_none()
         };
@@ -95,6 +99,9 @@ mod tests {
             assert!(is_direct(url), "{url}");
         }
         assert!(!is_direct("https://workshop.test"));
+        assert!(
+            Proxy::choose(&Uri::from_static("http://192.0.2.7"), "proxy.test:3128", "*").unwrap().is_none()
+        );
     }
 
     #[test]

@@ -12,7 +12,8 @@ use crate::arguments::file_name;
 use crate::commands::flags::ChangeArgs;
 use crate::failure::{Exit, Failure};
 use crate::output::{self, stderr};
-use crate::plans::{directory, plan_file};
+use crate::plans::documents::{Documents, ExcludeArgs, Source};
+use crate::plans::plan_file;
 use crate::render::AppliedFiles;
 
 /// A request to a coordinator has at most 16 MiB.
@@ -44,12 +45,22 @@ pub(crate) struct ApplyArgs {
     #[arg(long, requires = "set")]
     adopt: bool,
     #[command(flatten)]
+    exclude: ExcludeArgs,
+    #[command(flatten)]
     change: ChangeArgs,
 }
 
 pub(crate) async fn run(arguments: ApplyArgs) -> Result<Exit, Failure> {
-    let ApplyArgs { paths, dry_run, exit_code, set, prune, adopt, change } = arguments;
-    let files = read_all(&paths)?;
+    let ApplyArgs { paths, dry_run, exit_code, set, prune, adopt, exclude, change } = arguments;
+    let documents = Documents::read(&paths, &exclude)?;
+    if let Some(file) = documents.empty_files.first().filter(|_| prune) {
+        let message =
+            format!("nothing was applied: {file} has no document, so --prune could delete one by accident");
+        return Err(Failure::new(Exit::InvalidPlan, message)
+            .hint("restore the file, delete it, or name it in --exclude"));
+    }
+    documents.print_notes(change.output.format);
+    let files = as_texts(documents.sources)?;
     let (mut client, origin) = (change.connection.client()?, change.request.origin()?);
     if !change.connection.has_timeout() {
         let work = FILE_TIMEOUT * files.len() as u32 + PRUNE_TIMEOUT * u32::from(prune);
@@ -66,10 +77,10 @@ pub(crate) async fn run(arguments: ApplyArgs) -> Result<Exit, Failure> {
     Ok(if exit_code && differs { Exit::Error } else { Exit::Done })
 }
 
-fn read_all(paths: &[String]) -> Result<BTreeMap<String, String>, Failure> {
+fn as_texts(sources: Vec<Source>) -> Result<BTreeMap<String, String>, Failure> {
     let (mut files, mut total) = (BTreeMap::new(), 0);
-    for file in directory::expand(paths)? {
-        let source = String::from_utf8(plan_file::read(&file)?).map_err(|error| {
+    for Source { file, name, bytes } in sources {
+        let source = String::from_utf8(bytes).map_err(|error| {
             let problems = baton_plan::check_bytes(error.as_bytes()).err().unwrap_or_default();
             plan_file::invalid(&String::from_utf8_lossy(error.as_bytes()), &file, &problems)
         })?;
@@ -78,7 +89,7 @@ fn read_all(paths: &[String]) -> Result<BTreeMap<String, String>, Failure> {
             let message = format!("the files have more than {}, which is the limit", size::format(MAX_BYTES));
             return Err(Failure::usage(message).hint("split them into several sets"));
         }
-        files.insert(file, source);
+        files.insert(name, source);
     }
     Ok(files)
 }

@@ -114,6 +114,11 @@ async fn login_at_provider(folder: &Folder, known: &Invitation) -> Result<String
     let token = login(&provider, ask).await.map_err(refused)?;
     let own = enroll_with_token(folder, known, token).await.map_err(refused)?.own();
     let own = own.ok_or_else(|| Failure::internal("the certificate contains no name"))?;
+    if own.groups.is_empty() {
+        stderr::print_line(
+            "note: the provider has sent no groups, so only roles that were granted to your name apply",
+        );
+    }
     Ok(format!("{} until {}", own.name, Time::from_ms(own.ends_s * 1000)))
 }
 

@@ -8,6 +8,7 @@ use baton_plan::service::{Service, ServiceDefault, ServiceDefaults};
 use baton_plan::{Automation, Plan, builtin, check_automation_bytes, check_bytes};
 
 use crate::arguments::file_name;
+use crate::plans::documents::{Documents, Source};
 use crate::plans::{directory, plan_file};
 
 #[derive(Debug, Default)]
@@ -28,8 +29,12 @@ impl Neighbours {
             return found;
         }
         let path = Path::new(".").join(file_name::path(file));
-        let files = path.parent().and_then(|parent| directory::list(parent, 1).ok()).unwrap_or_default();
-        for bytes in files.iter().filter_map(|file| plan_file::read(file).ok()) {
+        let files = path.parent().and_then(|parent| directory::list(parent, 1, &[]).ok()).unwrap_or_default();
+        let mut documents = Documents::default();
+        for file in &files {
+            _ = plan_file::read(file).and_then(|bytes| documents.add(file, &bytes));
+        }
+        for Source { bytes, .. } in documents.sources {
             if let Ok(Automation::Service(service)) = check_automation_bytes(&bytes, builtin()) {
                 found.services.insert(service.about.name.clone(), first_sides(&service));
                 if found.regions.is_empty() || plan.changed_services().contains(service.about.name.as_str()) {

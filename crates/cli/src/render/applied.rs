@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use baton_client::view::{Applied, AppliedDocument, DocumentChange};
+use baton_plan::FilePart;
 use owo_colors::OwoColorize;
 use serde::Serialize;
 use similar::TextDiff;
@@ -39,10 +40,13 @@ impl AppliedFiles<'_> {
         if !self.dry_run || *change == DocumentChange::Adopted {
             return line;
         }
-        let [old, new] =
-            [old_source.as_ref(), file.as_ref().and_then(|file| self.files.get(file))].map(|text| {
-                Vec::from_iter(text.into_iter().flat_map(|text| text.trim_start_matches('\u{feff}').lines()))
-            });
+        let [old, new] = [
+            old_source.as_deref(),
+            file.as_ref().and_then(|file| Some(FilePart::of_named(file, self.files.get(file)?).1)),
+        ]
+        .map(|text| {
+            Vec::from_iter(text.into_iter().flat_map(|text| text.trim_start_matches('\u{feff}').lines()))
+        });
         if old == new {
             return line + "the text is the same, but a step template or a default has changed\n\n";
         }

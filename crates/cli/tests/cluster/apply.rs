@@ -89,6 +89,43 @@ fn a_wrong_file_is_named_with_its_line_and_changes_nothing() {
 }
 
 #[test]
+fn a_file_has_several_documents_and_those_of_other_tools_are_skipped() {
+    let cluster = cluster_with_shop();
+    let plan = |name: &str, spec: &str| {
+        format!("apiVersion: baton/v1\nkind: Plan\nmetadata: {{name: {name}}}\nspec: {spec}\n")
+    };
+    let save = |documents: &[&str]| cluster.write("files/all.yaml", &documents.join("---\n"));
+    let kubernetes = "apiVersion: v1\nkind: Service\n";
+    cluster.write("files/renovate.json", r#"{"extends": []}"#);
+    cluster.write("files/chart.yaml", "a: {{ b }} c: d");
+    let flags = [&PRUNE[..], &["--exclude", "chart.*"]].concat();
+    save(&[&plan("one", WAITS), kubernetes, &plan("two", WAITS)]);
+    let applied = apply(&cluster, &flags).success();
+    assert!(applied.stdout.contains("2 created"), "{}", applied.stdout);
+    assert!(
+        ["all.yaml:6", "renovate.json"].iter().all(|name| applied.stderr.contains(name)),
+        "{}",
+        applied.stderr
+    );
+
+    save(&[&plan("two", WAITS), &plan("one", WAITS)]);
+    assert_eq!(apply(&cluster, &flags).success().stdout, "7 unchanged\n");
+
+    save(&[&plan("one", WAITS), &plan("two", &PARENT.replace("shop-dns", "nowhere"))]);
+    let checked =
+        cluster.baton(&["plan", "check", &cluster.file("files"), "--exclude", "chart.*"]).with_code(3);
+    assert!(checked.stdout.contains("plan one"), "{}", checked.stdout);
+    for said in [apply(&cluster, &flags).with_code(3).stderr, checked.stderr] {
+        assert!(said.contains("all.yaml:13:15"), "{said}");
+    }
+
+    save(&["# apiVersion: baton/v1\n"]);
+    assert!(apply(&cluster, &flags).with_code(3).stderr.contains("all.yaml has no document"));
+    assert!(apply(&cluster, &flags[3..]).success().stderr.contains("all.yaml"));
+    assert!(plans(&cluster).contains("two"));
+}
+
+#[test]
 fn pruning_deletes_only_unused_documents_of_its_set() {
     let cluster = cluster_with_shop();
     cluster.baton(&["apply", &write(&cluster, "Plan", "other", WAITS)]).success();

@@ -29,7 +29,7 @@ impl CodeFlow {
         digest_of(&format!("state {}", self.verifier))
     }
 
-    /// The provider's page for this login. `is_minimal` asks only for the scope `openid`.
+    /// The provider's page for this login. `is_minimal` does not ask for the scope `groups`.
     ///
     /// # Errors
     /// If the provider cannot be reached, or lacks this flow.
@@ -47,10 +47,7 @@ impl CodeFlow {
             .append_pair("response_type", "code")
             .append_pair("client_id", &provider.client)
             .append_pair("redirect_uri", callback)
-            .append_pair(
-                "scope",
-                &scopes(if is_minimal { Some(&[]) } else { found.scopes_supported.as_deref() }),
-            )
+            .append_pair("scope", &scopes(found.scopes_supported.as_deref(), usize::from(is_minimal)))
             .append_pair("state", &self.state())
             .append_pair("code_challenge", &digest_of(&self.verifier))
             .append_pair("code_challenge_method", "S256")

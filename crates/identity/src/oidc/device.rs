@@ -6,9 +6,11 @@ use std::time::Duration;
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::code::CodeFlow;
 use super::http::{self, Answer};
 use super::{Discovery, Provider};
 use crate::Error;
+use crate::invitation::digest_of;
 
 /// The polling interval, if the provider sets none.
 const POLL_INTERVAL_S: u64 = 5;
@@ -76,13 +78,16 @@ enum PollResult {
 /// If the provider cannot be reached, or the person declines or takes too long.
 pub async fn login(provider: &Provider, ask: impl FnOnce(Prompt)) -> Result<String, Error> {
     let found = provider.discover().await?;
-    let begun = begin(provider, &found).await?;
+    // Keycloak demands PKCE here too, once the client has it for the console. Other providers ignore it.
+    let CodeFlow { verifier } = CodeFlow::new()?;
+    let begun = begin(provider, &found, &digest_of(&verifier)).await?;
     ask(Prompt { address: begun.verification_uri, code: begun.user_code });
     let mut pause_s = begun.interval.unwrap_or(POLL_INTERVAL_S);
     let form = [
         ("grant_type", "urn:ietf:params:oauth:grant-type:device_code"),
         ("device_code", begun.device_code.as_str()),
         ("client_id", provider.client.as_str()),
+        ("code_verifier", verifier.as_str()),
     ];
     let mut failed_polls = 0;
     loop {
@@ -102,17 +107,26 @@ pub async fn login(provider: &Provider, ask: impl FnOnce(Prompt)) -> Result<Stri
     }
 }
 
-async fn begin(provider: &Provider, found: &Discovery) -> Result<DeviceAuthorization, Error> {
+async fn begin(
+    provider: &Provider,
+    found: &Discovery,
+    challenge: &str,
+) -> Result<DeviceAuthorization, Error> {
     let Provider { issuer, client, .. } = provider;
     let address = found.device_authorization_endpoint.as_deref().ok_or_else(|| {
         Error(format!("{issuer} has no device flow; an administrator can use `baton access invite`"))
     })?;
-    let begin =
-        async |scope: &str| http::post(address, &[("client_id", client.as_str()), ("scope", scope)]).await;
-    let mut answer = begin(&scopes(found.scopes_supported.as_deref())).await?;
+    let begin = async |scope: &str| {
+        let pkce = [("code_challenge", challenge), ("code_challenge_method", "S256")];
+        http::post(address, &[[("client_id", client.as_str()), ("scope", scope)], pkce].concat()).await
+    };
+    let supported = found.scopes_supported.as_deref();
+    let mut answer = begin(&scopes(supported, 0)).await?;
     // A provider may support a scope and still deny it to this client.
-    if answer.json::<Refusal>().is_some_and(|refusal| refusal.error == "invalid_scope") {
-        answer = begin(SCOPES[0]).await?;
+    for denials in 1..SCOPES.len() {
+        if answer.json::<Refusal>().is_some_and(|refusal| refusal.error == "invalid_scope") {
+            answer = begin(&scopes(supported, denials)).await?;
+        }
     }
     if let Some(refusal) = answer.json::<Refusal>() {
         return Err(Error(format!("{issuer} does not let client `{client}` begin a login: {refusal}")));
@@ -120,10 +134,10 @@ async fn begin(provider: &Provider, found: &Discovery) -> Result<DeviceAuthoriza
     answer.json().ok_or_else(|| Error(answer.describe_unexpected(address)))
 }
 
-/// The scopes to request. A provider that lists none may support all of them.
-pub(super) fn scopes(supported: Option<&[String]>) -> String {
+/// The scopes to request. A provider that lists none may support all of them. Each denial drops the last one.
+pub(super) fn scopes(supported: Option<&[String]>, denials: usize) -> String {
     let is_known = |scope: &&str| supported.is_none_or(|known| known.iter().any(|known| known == scope));
-    let others = SCOPES[1..].iter().copied().filter(is_known);
+    let others = SCOPES[1..].iter().copied().take(SCOPES.len().saturating_sub(1 + denials)).filter(is_known);
     SCOPES[..1].iter().copied().chain(others).collect::<Vec<_>>().join(" ")
 }
 
@@ -161,8 +175,11 @@ mod tests {
     #[test]
     fn only_scopes_that_the_provider_knows_are_asked_for() {
         let all =
-            |known: &[&str]| scopes(Some(&known.iter().map(|one| (*one).to_owned()).collect::<Vec<_>>()));
-        assert_eq!(scopes(None), "openid profile email groups");
+            |known: &[&str]| scopes(Some(&known.iter().map(|one| (*one).to_owned()).collect::<Vec<_>>()), 0);
+        assert_eq!(
+            [0, 1, 9].map(|denials| scopes(None, denials)),
+            ["openid profile email groups", "openid profile email", "openid"]
+        );
         // As Entra has them.
         assert_eq!(all(&["openid", "profile", "email", "offline_access"]), "openid profile email");
         assert_eq!(all(&["offline_access"]), "openid");

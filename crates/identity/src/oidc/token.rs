@@ -48,7 +48,8 @@ pub fn read(token: &str, keys: &Keys, provider: &Provider) -> Result<Person, Err
     let wrong = |why: &str| Error(format!("the login at {} is not valid: {why}", provider.issuer));
     let claims = verify(token, keys, provider).map_err(|kind| wrong(describe(&kind)))?;
     let text = |claim: &str| claims[claim].as_str();
-    if text("azp").is_some_and(|party| party != provider.client) {
+    let is_shared = claims["aud"].as_array().is_some_and(|all| all.iter().any(|one| *one != provider.client));
+    if text("azp").map_or(is_shared, |party| party != provider.client) {
         return Err(wrong(describe(&ErrorKind::InvalidAudience)));
     }
     // Entra leaves out more than 200 groups. The person would have no role, and would not know why.
@@ -66,7 +67,7 @@ pub fn read(token: &str, keys: &Keys, provider: &Provider) -> Result<Person, Err
         .flatten()
         .find(|name| is_word(name))
         .ok_or_else(|| wrong("its token has no usable name"))?;
-    let id = text("sub").unwrap_or(name);
+    let id = text("sub").unwrap_or_default();
     if !(1..=255).contains(&id.len()) || id.contains(char::is_control) {
         return Err(wrong("the `sub` of its token is not a valid id"));
     }
@@ -90,13 +91,16 @@ fn verify(token: &str, keys: &Keys, provider: &Provider) -> Result<Value, ErrorK
     validation.validate_nbf = true;
     validation.set_issuer(&[&provider.issuer]);
     validation.set_audience(&[&provider.client]);
-    validation.set_required_spec_claims(&["iss", "aud", "exp"]);
+    validation.set_required_spec_claims(&["iss", "aud", "exp", "sub"]);
     let fitting = keys.keys.iter().filter(|key| header.kid.is_none() || key.kid == header.kid);
     for key in fitting.filter_map(Key::decode) {
         match decode::<Value>(token, &key, &validation).map_err(|error| error.into_kind()) {
             Err(ErrorKind::InvalidSignature) => {}
             // The library also accepts a list of issuers, which OpenID Connect does not.
             Ok(token) if !token.claims["iss"].is_string() => return Err(ErrorKind::InvalidIssuer),
+            Ok(token) if !token.claims["iat"].is_number() => {
+                return Err(ErrorKind::MissingRequiredClaim("iat".into()));
+            }
             decoded => return decoded.map(|token| token.claims),
         }
     }
@@ -112,7 +116,7 @@ fn describe(error: &ErrorKind) -> &'static str {
         ErrorKind::ImmatureSignature => {
             "its token is not valid yet; compare the clocks of the provider and the coordinators"
         }
-        ErrorKind::MissingRequiredClaim(_) => "its token lacks a valid `iss`, `aud` or `exp`",
+        ErrorKind::MissingRequiredClaim(_) => "its token lacks a valid `iss`, `sub`, `aud`, `iat` or `exp`",
         _ => "its token is damaged, or no key has signed it",
     }
 }
@@ -139,16 +143,16 @@ mod tests {
 
     /// The modulus of an RSA key, and a token without `kid` that this key has signed. It expires in the year 3000.
     const MODULUS: &str = "\
-        4dz0g1lujI1MGJK88K3IwuOSH2wqmHeb0Um_gWKmzbEEParj8Spm4akZfeiwyem3RFOyMWmOC-Sgi3tdixOKZ5N_MuN-E7Avtwso\
-        Hjm24UWVHPzpBY_CD1HyVqRplfaY8jXhTUMnJOGnI73ASbZ1i11_nZDuLwbA9SAdBrNVstGAb3BRW0fUTZiNiKyoKcPjXlvG0Zs3\
-        zp4sdR7vEKAKP8GdajoasY2xMTgxjw6a900ocQmSRQxwamBJioH6VM-qSgbTjCgucQ1HcehjqB7FAzyi1hVvXxfFdBjk8YGEcSAN\
-        hdXLew08kPhbkATWbX5sCnB7fytDIoIBeLmsMz_p6w";
+        mPLLDSv3l62XnPY_ipXt1F-pr18MLRmDcTCGPpiEuB-d5jb8MhE0hYBnaLaRBitHFnvwEX-cIXGUcXFIuQn9r3jTRXcMxV-gMvv7\
+        NxwkGOYsyMq1q5QjmH4_ZKCUhKv-xvkp70iZH7YkkOgeftt_Ek9PQQo-ksOxMiIRyjBTXEbg0E51IE1E11K4swuKmr51naNXSAvV\
+        6R-F_lqC9JEr5xJ1HDk257_s9-8eUcFv3i86EpHJ6HNKPHwf77Kp1iuziv6swdVJ6qfSBaYKIOLf2E7GfUH2_XL4m2uWr2RvGawL\
+        yxqT2C0B1ayhJw--90pCl2f-1jnujWRdtLcLwZ-qWw";
     const RSA_TOKEN: &str = "\
-        eyJhbGciOiJSUzI1NiJ9.eyJpc3MiOiJodHRwczovL2lkLmV4YW1wbGUiLCJhdWQiOiJiYXRvbiIsImV4cCI6MzI1MDM2ODAwMDA\
-        sInN1YiI6IjcifQ.G29uDsPR11dnx-0GFTW5c_lVV9ZB5spwXlzPxT_ARSDSl3VHcg3UqCTWsCziD2YT5HG3-lKeuvDP9ET3obHG\
-        rlPrEMDPMRiVmf7WgBnvZxeXu0lwM6RFpnBgCsg3QcPZas9a15SvX5QYntH2xJJL8l15mZVCvFdH-AcfVFPzSsyML7fPiAFaD5Mm\
-        J1uu9K8pFcwCY4C-gxbZjbCs3UVXDQvfzfCvv4qyU8uMc2FJCt7vsOU71fZcOPTj7ICgo11su6F2pOOP1LPPd7WbTzu8XkiWPiwX\
-        Vi4QpW2BzXtBtL3_ZwP6DiNlhVVbHY567RcHxNd4J8stKjkltNgBM1sjBA";
+        eyJhbGciOiJSUzI1NiJ9.eyJpc3MiOiJodHRwczovL2lkLmV4YW1wbGUiLCJhdWQiOiJiYXRvbiIsImlhdCI6MSwiZXhwIjozMjU\
+        wMzY4MDAwMCwic3ViIjoiNyJ9.iM82o5sH9kDPGe0BCcrRlpPjBBBboRwP2mrCEbj4K168ejd94OSn4DDrV6mU8Cdo971Yyov5H1\
+        Cn_bd_JWZ-2hKiMGNe6TTN9RyFiRNtpT3DdoT3dfU06by_z142bfSmwUhXgsxnqWhaefUABWW3eyd0xB1dBbZwW4R0RW9PbqQ3sl\
+        6l1ik5EEjK2VA4vO3coPzcG1YRNLnH5kpKrYP37BydRzww_D60E4qp_JkeBJDAkfqBt5BrkKXaiu_OqhDMb0oI7jiQ0-LWiXlndb\
+        _9bHEHfquHtXljH6VF3eT5-eNYT1q2AUQi79AAP-8dmvIlMLHNt11XO2UsQWLwVPJv1g";
 
     fn provider() -> Provider {
         Provider { issuer: "https://id.example".into(), client: "baton".into(), groups: "groups".into() }
@@ -185,7 +189,7 @@ mod tests {
             let signature = key.sign(&random, text.as_bytes()).unwrap();
             format!("{text}.{}", BASE64.encode(signature))
         };
-        let claims = r#"{"iss": "https://id.example", "aud": ["baton"], "exp": LATER, "preferred_username": "ana",
+        let claims = r#"{"iss": "https://id.example", "aud": ["baton"], "iat": 1, "exp": LATER, "preferred_username": "ana",
             "sub": "7", "groups": ["/sre", "/shop/leads", "baton:admins", "/baton:admins", "On Call"]}"#;
         let head = r#"{"alg": "ES256", "kid": "1"}"#;
         let read = |token: &str| read(token, &keys, &provider()).map_err(|error| error.0);
@@ -196,7 +200,7 @@ mod tests {
         };
         assert_eq!(read(&sign(head, claims)), person("ana", &["sre", "shop/leads", "On Call"]));
         let other = |claims: &str| {
-            let common = r#""iss": "https://id.example", "aud": "baton", "exp": LATER, "sub": "7""#;
+            let common = r#""iss": "https://id.example", "aud": "baton", "iat": 1, "exp": LATER, "sub": "7""#;
             read(&sign(head, &format!("{{{common}, {claims}}}")))
         };
         assert_eq!(
@@ -215,10 +219,13 @@ mod tests {
         let ending_at = |ends_s: u64| sign(head, &claims.replace("LATER", &ends_s.to_string()));
         assert!(refused(ending_at(now_s - 100)).contains("expired"));
         assert!(read(&ending_at(now_s - 1)).is_ok(), "the provider's clock may be behind");
-        for claim in [r#""iss""#, r#""aud""#, r#""exp""#] {
+        for claim in [r#""iss""#, r#""aud""#, r#""exp""#, r#""sub""#, r#""iat""#] {
             assert!(refused(sign(head, &claims.replace(claim, r#""other""#))).contains("lacks"), "{claim}");
         }
         assert!(refused(sign(head, &claims.replace("LATER", r#""LATER""#))).contains("lacks"));
+        let shared = claims.replace(r#"["baton"]"#, r#"["baton", "wiki"]"#);
+        assert!(refused(sign(head, &shared)).contains("another program"));
+        assert!(read(&sign(head, &shared.replace(r#""iat""#, r#""azp": "baton", "iat""#))).is_ok());
         let issuers = claims.replace(r#""https://id.example""#, r#"["https://id.example"]"#);
         assert!(refused(sign(head, &issuers)).contains("another provider"));
         for head in [r#"{"alg": "ES256", "kid": "2"}"#, r#"{"alg": "HS256"}"#, r#"{"alg": "RS256"}"#] {

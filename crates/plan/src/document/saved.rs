@@ -44,7 +44,7 @@ pub(super) fn without_empty_documents(source: &str) -> Cow<'_, str> {
 }
 
 /// Whether the text has only comments, blank lines and document markers.
-fn holds_nothing(text: &str) -> bool {
+pub(super) fn holds_nothing(text: &str) -> bool {
     let says_nothing = |line: &str| {
         let line = line.trim_start_matches('\u{feff}').trim();
         line.is_empty() || line.starts_with('#') || line == "---" || line == "..."

@@ -59,7 +59,7 @@ fn explain_limit(text: &str) -> Option<Fault> {
     let (message, help) = if text.contains("Documents") {
         (
             "the file holds more than one document".to_owned(),
-            "keep one plan in a file: remove the `---` and what follows",
+            "split the file, or use `baton apply`, which takes several documents",
         )
     } else if text.contains("Depth") || text.contains("recursion limit") {
         (

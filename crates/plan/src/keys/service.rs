@@ -27,7 +27,11 @@ pub(crate) static SERVICE_SPEC: Object = Object {
             Shape::List(&SIDE),
             "Its servers, in order of preference. With them, Baton keeps the service serving, and derives `regions`, `active`, `limits`, `move`, `data` and `check`.",
         ),
-        key("uses", Word(&["postgres", "redis", "mysql"]), "With `sides`: the driver that operates the servers."),
+        key(
+            "uses",
+            Word(&["postgres", "redis", "mysql"]),
+            "With `sides`: the driver that operates the servers.",
+        ),
         key(
             "commands",
             Shape::Object(&COMMANDS),

@@ -20,7 +20,8 @@ use crate::commands::flags::QueryArgs;
 use crate::failure::{Exit, Failure};
 use crate::output::{self, Data, Format, stderr};
 use crate::plans::directory;
-use crate::plans::plan_file::{self, warnings};
+use crate::plans::documents::{Documents, ExcludeArgs};
+use crate::plans::plan_file::warnings;
 use crate::plans::templates::Templates;
 use baton_engine::plans::document::Document;
 
@@ -33,6 +34,8 @@ pub(crate) struct CheckArgs {
     /// Also look for risky choices, as a reviewer would, and exit with 3 if there are findings
     #[arg(long)]
     strict: bool,
+    #[command(flatten)]
+    exclude: ExcludeArgs,
     #[command(flatten)]
     query: QueryArgs,
 }
@@ -64,12 +67,10 @@ struct Report {
 
 pub(crate) async fn run(arguments: &CheckArgs) -> Result<Exit, Failure> {
     let output = arguments.query.output;
-    let mut texts = Vec::new();
     let is_whole = arguments.files.iter().any(|path| directory::is_directory(path));
-    let files = if is_whole { directory::expand(&arguments.files)? } else { arguments.files.clone() };
-    for file in &files {
-        texts.push((file.as_str(), plan_file::read(file)?));
-    }
+    let documents = Documents::read(&arguments.files, &arguments.exclude)?;
+    documents.print_notes(output.format);
+    let texts = Vec::from_iter(documents.sources.iter().map(|source| (source.file.as_str(), &source.bytes)));
     let mut templates = Templates::default();
     for (_, text) in &texts {
         if let Ok(CheckedDocument::StepTemplate { template, .. }) = check_document_bytes(text, &templates) {
@@ -112,10 +113,11 @@ pub(crate) async fn run(arguments: &CheckArgs) -> Result<Exit, Failure> {
         valid.extend(described.iter().map(|one| (*file, one.clone().into(), source.to_string())));
         report.add(file, &source, described);
     }
+    let places = Vec::from_iter((0..texts.len()).filter(|place| report.checked.files[*place].valid));
     // An invalid file would look like a missing one.
-    for (index, conflict) in together::conflicts(&valid, is_whole && valid.len() == files.len()) {
+    for (index, conflict) in together::conflicts(&valid, is_whole && valid.len() == texts.len()) {
         let (file, _, source) = &valid[index];
-        report.add_conflict(file, source, conflict.problem(source));
+        report.add_conflict(places[index], file, source, conflict.problem(source));
     }
     if output.format != Format::Json {
         report.print_details();
@@ -181,13 +183,12 @@ impl Report {
         self.checked.add_automation(file, checked, findings);
     }
 
-    fn add_conflict(&mut self, file: &str, source: &str, problem: Problem) {
+    fn add_conflict(&mut self, place: usize, file: &str, source: &str, problem: Problem) {
         self.page += &render(source, file, std::slice::from_ref(&problem));
         self.checked.problems.push(InFile { file: file.to_owned(), item: problem });
-        for summary in self.checked.files.iter_mut().filter(|summary| summary.file == file) {
-            (summary.valid, summary.kind, summary.name, summary.steps) = (false, None, None, None);
-            summary.problems += 1;
-        }
+        let summary = &mut self.checked.files[place];
+        (summary.valid, summary.kind, summary.name, summary.steps) = (false, None, None, None);
+        summary.problems += 1;
     }
 
     /// A note for each child plan among the files that has keys which do not apply to it.

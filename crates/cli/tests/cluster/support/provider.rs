@@ -66,6 +66,9 @@ impl Provider {
                         (200, format!(r#"{{"keys": [{{"kty": "EC", "x": "{x}", "y": "{y}"}}]}}"#))
                     }
                     "/device" if form.contains("groups") => (400, r#"{"error": "invalid_scope"}"#.to_owned()),
+                    "/device" if !form.contains("profile") || !form.contains("code_challenge=") => {
+                        (400, r#"{"error": "invalid_request"}"#.to_owned())
+                    }
                     "/device" => (
                         200,
                         format!(
@@ -78,7 +81,7 @@ impl Provider {
                         Some("gateway") => (502, "<html>Bad Gateway</html>".to_owned()),
                         _ => {
                             let claims = format!(
-                                r#"{{"iss": "{issuer}", "aud": "baton", "exp": 4000000000, {claims}}}"#
+                                r#"{{"iss": "{issuer}", "aud": "baton", "iat": 1, "exp": 4000000000, {claims}}}"#
                             );
                             let text =
                                 format!("{}.{}", BASE64.encode(r#"{"alg": "ES256"}"#), BASE64.encode(claims));
@@ -122,6 +125,7 @@ fn serve_request(stream: TcpStream, answer: impl FnOnce(&str, &str) -> (u16, Str
     let mut reader = BufReader::new(&stream);
     let mut first = String::new();
     let (mut line, mut length) = (String::new(), 0);
+    let mut has_user_agent = false;
     if reader.read_line(&mut first).is_err() {
         return;
     }
@@ -129,12 +133,14 @@ fn serve_request(stream: TcpStream, answer: impl FnOnce(&str, &str) -> (u16, Str
         if let Some(given) = line.to_ascii_lowercase().strip_prefix("content-length:") {
             length = given.trim().parse().unwrap_or(0);
         }
+        has_user_agent |= line.to_ascii_lowercase().starts_with("user-agent: baton/");
         line.clear();
     }
     let mut form = vec![0; length];
     let _ = reader.read_exact(&mut form);
     let Some(path) = first.split(' ').nth(1) else { return };
-    let (status, body) = answer(path, &String::from_utf8_lossy(&form));
+    let (status, body) =
+        if has_user_agent { answer(path, &String::from_utf8_lossy(&form)) } else { (403, String::new()) };
     let head = format!("HTTP/1.1 {status} -\r\nContent-Length: {}\r\nConnection: close\r\n\r\n", body.len());
     let _ = (&stream).write_all((head + &body).as_bytes());
 }

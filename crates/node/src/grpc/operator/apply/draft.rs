@@ -6,7 +6,8 @@ use baton_api::applied_document::Change;
 use baton_api::{AppliedDocument, ApplyRequest, ApplyResponse};
 use baton_engine::plans::document::{ChangeSet, Conflict, Document, DocumentId, DocumentKind, MAX_CONFLICTS};
 use baton_engine::{Rejection, State};
-use baton_plan::problem::render;
+use baton_plan::FilePart;
+use baton_plan::problem;
 use baton_plan::size::{self, MAX_PLAN_BYTES};
 use baton_plan::{Checked, CheckedDocument, Problem};
 use tonic::Status;
@@ -98,7 +99,7 @@ impl<'a> Draft<'a> {
                 return Err(self.refusal(&[Conflict::of(&id, Rejection::Refused(text))]));
             }
         }
-        let source = &request.files[file];
+        let (_, source) = FilePart::of_named(file, &request.files[file]);
         if self.state.has_document(&document, source) {
             self.report(
                 &id,
@@ -116,7 +117,7 @@ impl<'a> Draft<'a> {
         }
         self.report(&id, if is_new { Change::Created } else { Change::Changed });
         self.response.warnings.extend(warnings.iter().map(|text| format!("{file}: {text}")));
-        self.changes.stored.push((document, source.clone()));
+        self.changes.stored.push((document, source.to_owned()));
         Ok(())
     }
 
@@ -214,4 +215,8 @@ fn parse(source: &str, catalogue: &TemplateCatalogue) -> Result<(Document, Vec<S
         &checked;
     let warnings = warnings.iter().map(ToString::to_string).collect();
     Ok((checked.into(), warnings))
+}
+
+fn render(source: &str, name: &str, problems: &[Problem]) -> String {
+    problem::render(source, FilePart::of_named(name, source).0, problems)
 }

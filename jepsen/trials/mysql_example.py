@@ -1,4 +1,4 @@
-"""Moves a real MySQL pair with the example, and counts the rows that a client loses."""
+"""Moves a real MySQL pair with the example of release 0.5.0, and counts the rows that a client loses."""
 
 import contextlib
 import itertools
@@ -8,12 +8,12 @@ import threading
 from collections.abc import Iterator
 
 from lab.cluster import Cluster
-from lab.system import EXAMPLES, Failure, run, wait_for
+from lab.system import FIXTURES, Failure, run, wait_for
 from lab.world import ADDRESS, ROOT, World, write_file
 from trials.trial import Group
 
 SIDES = ["east", "west"]
-FILES = EXAMPLES / "mysql"
+FILES = FIXTURES / "mysql"
 BIN = os.environ.get("MYSQL_BIN", "/opt/mysql/bin")
 # `--no-defaults` would also ignore the persisted settings.
 MYSQLD = ["mysqld", "--defaults-file=/dev/null", "--user=root", "--innodb-redo-log-capacity=8M", "--mysqlx=0", "--gtid-mode=ON", "--enforce-gtid-consistency"]
@@ -121,7 +121,7 @@ def crash_loses_only_what_was_not_received(pair: Pair) -> None:
     assert pair.writers() == ["west"]
 
 
-group = Group("mysql", [f"{BIN}/mysqld"], Pair)
+group = Group("mysql-example", [f"{BIN}/mysqld"], Pair)
 
 
 @group.trial()
