@@ -1,5 +1,6 @@
 """The drivers `redis` and `mysql` in the setups of production. The stories of `scripts/failovers` have the faults of hosts and networks."""
 
+import shutil
 import subprocess
 from collections.abc import Callable
 from functools import partial
@@ -13,7 +14,7 @@ from lab.mysql import MySql
 from lab.redis import DURABLE, Redis
 from lab.server import Daemon
 from lab.system import Json, attempt, run, wait_for
-from lab.world import ROOT, World, frozen, write_file
+from lab.world import ROOT, World, frozen, mount_disk, write_file
 from trials.trial import Group, Suite
 
 S = TypeVar("S", bound=Daemon)
@@ -171,18 +172,17 @@ def configuration_is_put_back(store: Store[Redis]) -> None:
 
 @group.trial(with_redis())
 def configuration_cannot_be_written(store: Store[Redis]) -> None:
-    def protect(flag: str) -> None:
-        for server in (store.east, store.west):
-            run("mount", "--bind", "-o", flag, server.config, server.config)
-
-    protect("ro")
+    folder = mount_disk(ROOT / "etc", "1m")
+    for server in (store.east, store.west):
+        server.config.symlink_to(shutil.move(server.config, folder))
+    run("mount", "-o", "remount,ro", folder)
     store.apply()
     store.await_page("end " + str(store.east.config))
     assert store.east.ask("EXISTS", "baton:lineage") == "0"
+    run("mount", "-o", "remount,rw", folder)
     for server in (store.east, store.west):
-        run("umount", server.config)
         server.config.write_text(f"{server.config.read_text()}replicaof 127.0.0.1 1\n")
-    protect("ro")
+    run("mount", "-o", "remount,ro", folder)
     store.await_whole()
     store.move()
     store.west.by_hand("restart")

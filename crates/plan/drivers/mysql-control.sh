@@ -21,7 +21,9 @@ launch_server() {
   case "$options " in *"--socket=$socket "* | *"--socket=/var$socket "*) ;; *--socket=*) refuse "${config:-my.cnf} starts a server with another socket than $socket; correct the value config" ;; *)
     [ -z "$BATON_PARAM_SOCKET" ] || refuse "${config:-my.cnf} starts no server with the socket $socket; correct the value config" ;;
   esac
-  as env -u MYSQL_PWD mysqld ${config:+"--defaults-file=$config"} --user="$owner" --daemonize </dev/null >/dev/null
+  as env -u MYSQL_PWD mysqld ${config:+"--defaults-file=$config"} --user="$owner" --daemonize </dev/null >/dev/null &
+  # A person may start the server at the same time. This one then waits long for its files.
+  while [ -e "/proc/$!/cwd" ] && ! ask 'DO 0'; do sleep 0.1; done
 }
 
 bring_up() {

@@ -3,8 +3,8 @@
 . ../drivers/mysql.sh
 if ! read_state; then
   case $said in
-    *'ERROR 2013'* | *'ERROR 1053'*) output role=starting; exit ;;
-    *'ERROR 2002'* | *'does not answer') is_absent || { echo "$said" >&2; exit 1; } ;;
+    *'ERROR 1053'*) output role=starting; exit ;;
+    *'ERROR 2002'* | *'ERROR 2013'* | *'does not answer') is_absent || { echo "$said" >&2; exit 1; } ;;
     *) why=$said; require_setup; echo "$why" >&2; exit 1 ;;
   esac
   # With a wrong `socket`, a server that runs would count as stopped.
@@ -52,7 +52,9 @@ elif [ "$applies$link" = 1ON ] && [ "$source" = "${writer:-$kept_writer}" ]; the
   follows=true
   [ -n "$lineage" ] || lineage=$kept_lineage writer=$kept_writer base=$kept_base errant=''
   [ "$super_read_only" = 1 ] || ask 'SET GLOBAL super_read_only = ON' || :
-  [ "$BATON_PARAM_SYNCHRONOUS" = false ] || { tell "SHOW STATUS LIKE 'Rpl_semi_sync_replica_status'"; [ "${said%ON}" != "$said" ] || follows=false; }
+  # A replica that waits for replicas of its own applies nothing.
+  tell "SHOW STATUS LIKE 'Rpl_semi_sync_%_status'"
+  case $said in *source_status?ON* | *master_status?ON*) follows=false ;; *replica_status?ON*) ;; *) [ "$BATON_PARAM_SYNCHRONOUS" = false ] || follows=false ;; esac
 fi
 [ "$kept" = "$lineage|$writer|$base" ] || remember "$data/baton.lineage" "$lineage|$writer|$base"
 position=0

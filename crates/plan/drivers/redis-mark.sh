@@ -3,7 +3,7 @@
 # shellcheck disable=SC2034,SC2154
 mark_script='
 local step, region, kept, id, is_promotion = 1e7, ARGV[1], ARGV[2], ARGV[3], ARGV[4] == "promote"
-local info = redis.call("INFO", "replication") .. redis.call("INFO", "persistence")
+local info = redis.call("INFO", "replication") .. redis.call("INFO", "persistence") .. redis.call("INFO", "server")
 local function field(name) return info:match("\n" .. name .. ":([^\r]*)") end
 local function parse(text)
   local lineage, writer, replid, offset, position, changes, committed = text:match("^(%S+) (%S+) (%S+) (%d+) (%d+) (%d+) (%d+)$")
@@ -11,9 +11,11 @@ local function parse(text)
 end
 local is_primary, is_linked = field("role") == "master", field("master_link_status") == "up"
 local replid, offset, changes = field("master_replid"), field("master_repl_offset") + 0, field("rdb_changes_since_last_save") + 0
-local mark, old = parse(redis.call("GET", KEYS[1]) or ""), parse(kept)
+local process, kept_text = kept:match("^(%S+) (.+)$")
+local mark, old = parse(redis.call("GET", KEYS[1]) or ""), parse(kept_text or "")
 -- A client may flush the key, and the server may evict it.
-if old and old.replid == replid and (is_primary or is_linked) and (not mark or mark.position < old.position) then mark = old end
+local is_continued = old and (is_primary and process == field("run_id") or is_linked and old.replid == replid)
+if is_continued and (not mark or mark.position < old.position) then mark = old end
 mark = mark or {text = "", lineage = "none", position = 0, committed = 0}
 local position = mark.position
 if mark.replid == replid then
@@ -36,7 +38,7 @@ if is_primary then
     return answer
   end
 end
-return string.format("%s %s %.0f %s %.0f %s", is_primary and "primary" or "standby", mark.lineage, position, tostring(is_linked), mark.committed, mark.text)'
+return string.format("%s %s %.0f %s %.0f %s %s", is_primary and "primary" or "standby", mark.lineage, position, tostring(is_linked), mark.committed, field("run_id"), mark.text)'
 
 # Sets `role`, `lineage`, `position`, `follows`, `committed` and `mark`.
 read_mark() {
@@ -47,5 +49,5 @@ read_mark() {
   read -r role lineage position follows committed mark <<END
 $said
 END
-  [ "$mark" = "$kept" ] && [ -e "$data/baton.lineage" ] || remember "$data/baton.lineage" "$mark"
+  [ "$mark" = "$kept" ] || remember "$data/baton.lineage" "$mark"
 }

@@ -8,6 +8,8 @@ tell INFO replication
 [ "$(field role)" = master ] || exit 0
 wanted=$(field master_repl_offset) replid=$(field master_replid) deadline=$(($(date +%s) + 10))
 until send 3 -h "$BATON_STANDBY_HOST" -p "$BATON_STANDBY_PORT" INFO replication && [ "$(field master_replid)" = "$replid" ] && [ "$(field master_repl_offset)" -ge "$wanted" ]; do
-  [ "$(date +%s)" -lt "$deadline" ] || refuse "the copy at $BATON_STANDBY_HOST:$BATON_STANDBY_PORT has not caught up within ten seconds: $(field master_link_status | sed 's/^/its link is /' | grep . || echo "$said")"
+  link=$(field master_link_status)
+  [ -z "$link" ] || said="its link is $link"
+  [ "$(date +%s)" -lt "$deadline" ] || refuse "the copy at $BATON_STANDBY_HOST:$BATON_STANDBY_PORT has not caught up within ten seconds: $said"
   sleep 0.1
 done

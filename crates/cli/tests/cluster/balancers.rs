@@ -36,7 +36,7 @@ impl Balancer {
             .replace("/run/haproxy", &cluster.file("shop"))
             .replace("127.0.0.1 port 7080", &agent.replace(':', " port "))
             .replace("127.0.0.1:5000", &address)
-            .replace("backend shop", &format!("listen shop\n bind {address}\n timeout client 1m"));
+            .replace("backend shop\n", &format!("listen shop\n bind {address}\n timeout client 1m\n"));
         for (side, own) in [("east", east), ("west", west)] {
             config = config.replace(&format!("{side}.example.com:80"), &own);
             config += &format!("frontend {side}\n bind {own}\n mode http\n timeout client 1m\n");

@@ -155,12 +155,14 @@ impl ManagedState {
         let has_lineage = self.has_lineage(region);
         // During a promotion, a copy may see the new lineage before Baton does.
         let has_left = !has_lineage && status.lineage.is_some() && self.promotion.is_none();
+        // One that has less than before has lost data, and has not taken writes of its own.
+        let may_have_written = is_open && status.position >= Some(self.history.shown(region));
         let Some(side) = self.sides.get_mut(region) else { return };
         let standing = match (side.standing, status.role) {
             (Standing::Diverged, _) => Standing::Diverged,
             (_, Role::Primary) if is_open => Standing::Diverged,
             (_, Role::Primary) => Standing::Former,
-            (Standing::Copy, _) if has_left && is_open => Standing::Diverged,
+            (Standing::Copy, _) if has_left && may_have_written => Standing::Diverged,
             (Standing::Copy, _) if has_left => Standing::Stale,
             (Standing::Stale, Role::Standby) if has_lineage && status.follows && self.promotion.is_none() => {
                 Standing::Copy
