@@ -316,17 +316,13 @@ def scheduled_events(store: Store[MySql]) -> None:
         assert store.primary.sql("SELECT definer FROM information_schema.events WHERE status = 'ENABLED'") == "o'w@ner@%"
 
 
-SEMI_SYNC = """plugin_load_add = semisync_source.so;semisync_replica.so
-loose_rpl_semi_sync_replica_enabled = ON
-loose_rpl_semi_sync_source_timeout = 4294967295"""
-
-
-@servers.trial(partial(MySql, settings=SEMI_SYNC))
+@servers.trial(MySql)
 def semi_synchronous(store: Store[MySql]) -> None:
-    """Both sides wait for a replica without end. No pause of the client precedes the failover."""
+    """Both sides wait for a replica. No pause of the client precedes the failover."""
     store.manage()
     for server in (store.east, store.west):
-        server.sql("SET PERSIST rpl_semi_sync_source_enabled = ON")
+        server.sql("""SET @was = @@super_read_only; SET GLOBAL super_read_only = OFF; INSTALL PLUGIN rpl_semi_sync_source SONAME 'semisync_source.so';
+            SET GLOBAL super_read_only = @was; SET PERSIST rpl_semi_sync_source_timeout = 100, PERSIST rpl_semi_sync_source_enabled = ON""")
     store.require_refused_move("synchronous: true")
     store.manage(synchronous=True)
     store.world.power_off("east")
@@ -339,6 +335,27 @@ def semi_synchronous(store: Store[MySql]) -> None:
     store.world.cut("west")
     wait_for("commits without the copy", lambda: store.east.sql("SELECT @@rpl_semi_sync_source_enabled") == "0")
     store.world.heal("west")
+
+
+@servers.trial(MySql)
+def synchronous_from_nothing(store: Store[MySql]) -> None:
+    store.manage(synchronous=True)
+    store.move()
+    assert store.west.count_copies(is_synchronous=True)
+
+
+@servers.trial(MySql)
+def other_storage_engine(store: Store[MySql]) -> None:
+    store.manage()
+    store.east.sql("CREATE TABLE shop.old (id INT) ENGINE = MyISAM; INSERT INTO shop.old VALUES (7)")
+    store.require_refused_move("shop.old")
+    with frozen(store.world.processes["agent", "west"].pid):
+        store.west.kill()
+        empty(store.west.data)
+    store.await_page("convert it to InnoDB")
+    store.east.sql("ALTER TABLE shop.old ENGINE = InnoDB")
+    store.await_whole()
+    assert store.west.sql("TABLE shop.old") == "7"
 
 
 @servers.trial(MySql)

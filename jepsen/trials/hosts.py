@@ -28,6 +28,54 @@ def place_order(client: Host, orders: list[str], item: str) -> None:
     print(f"the client writes {item}")
 
 
+def start_with_root_agents(admin: Administrator, hosts: list[Host]) -> None:
+    admin.start_cluster(*hosts)
+    for host in hosts[:2]:
+        host.write("/etc/systemd/system/baton-agent.service.d/root.conf", "[Service]\nUser=root\nGroup=root\n")
+        host.do("systemctl daemon-reload")
+    for host in hosts:
+        admin.start_agent(host)
+
+
+@group.trial()
+def redis(hosts: list[Host]) -> None:
+    """Follows `cluster/redis.md` with Debian's package, whose unit restarts a server that has no append-only file."""
+    east, west, north = hosts
+    admin, orders = Administrator(north), set[str]()
+
+    def order(host: Host, *words: str) -> set[str]:
+        return set(north.do(f"REDISCLI_AUTH={PASSWORD} redis-cli -e -h {host.address} {' '.join(words)}").split())
+
+    def await_primary(primary: Host, item: str) -> None:
+        wait_for(f"a primary in {primary.name}", lambda: order(primary, "SADD orders", item))
+        orders.add(item)
+        wait_for("a service that could fail over", lambda: admin.ask("service show cache")["health"] == "serving")
+        for host in (east, west):
+            wait_for(f"all orders in {host.name}", lambda: order(host, "SMEMBERS orders") == orders)
+            assert host.do("systemctl show -p MainPID --value redis-server") == host.do("pgrep -ox redis-server"), host.name
+
+    start_with_root_agents(admin, hosts)
+    for host in (east, west):
+        settings = f"bind {host.address}\nrequirepass {PASSWORD}\nunixsocket /run/redis/redis-server.sock\n"
+        host.write("/etc/redis/redis.conf", f"{host.read('/etc/redis/redis.conf')}\n{settings}")
+        host.do("systemctl restart redis-server")
+    west.do("systemctl stop redis-server")
+    sides = ", ".join(f"{{region: {host.name}, agent: {host.name}-1, host: {host.address}}}" for host in (east, west))
+    spec = f"{{uses: redis, with: {{password: 'env:DB_PASSWORD'}}, sides: [{sides}], failover: automatic}}"
+    north.write("/root/cache.yaml", f"{{apiVersion: baton/v1, kind: Service, metadata: {{name: cache}}, spec: {spec}}}")
+    admin.baton("apply cache.yaml")
+    for host in (east, west):
+        admin.start_keeper(host, "--protect cache=6379")
+    await_primary(east, "first")
+    wait_for("ready", lambda: admin.baton("ready --strict"))
+    east.do("pkill -KILL -x redis-server")
+    await_primary(west, "after-a-crash")
+    west.do("dpkg-reconfigure redis-server")
+    wait_for("the next run", lambda: admin.baton("run wait cache-move-2"))
+    primary = next(host for host in (east, west) for side in admin.ask("service show cache")["sides"] if side["primary"] and side["region"] == host.name)
+    await_primary(primary, "after-an-upgrade")
+
+
 @group.trial()
 def managed(hosts: list[Host]) -> None:
     """Follows `cluster/managed.md`. The file names neither the programs nor the data directories."""
@@ -46,12 +94,7 @@ def managed(hosts: list[Host]) -> None:
             assert host.do(f"systemctl show -p MainPID --value {UNIT}") == host.do(f"head -n 1 {DATA}/postmaster.pid"), host.name
 
     north.do("systemctl stop postgresql")
-    admin.start_cluster(*hosts)
-    for host in (east, west):
-        host.write("/etc/systemd/system/baton-agent.service.d/root.conf", "[Service]\nUser=root\nGroup=root\n")
-        host.do("systemctl daemon-reload")
-    for host in hosts:
-        admin.start_agent(host)
+    start_with_root_agents(admin, hosts)
     start_postgres(east, west)
     sides = ", ".join(f"{{region: {host.name}, agent: {host.name}-1, host: {host.address}}}" for host in (east, west))
     spec = f"{{uses: postgres, with: {{password: 'env:DB_PASSWORD'}}, sides: [{sides}], failover: automatic}}"

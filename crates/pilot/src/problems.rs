@@ -164,6 +164,9 @@ pub(crate) fn cause(facts: &Facts<'_>) -> String {
         _ if let Some(task) = facts.moving().filter(|task| !task.is_automatic) => {
             format!("a person has requested a move to {}", task.side)
         }
+        _ if facts.moving().is_some_and(|task| task.from == task.side) => {
+            format!("{writer} runs as a standby")
+        }
         _ if facts.commits() == Some(Commits::Blocked) => {
             format!("the commits in {writer} wait for a copy that is gone")
         }
@@ -295,7 +298,7 @@ fn own_commits(facts: &Facts<'_>, region: &str) -> Option<Finding> {
     let (side, name) = (facts.side(region), facts.service.name);
     let text = || {
         format!(
-            "{name} was a primary in {region} without the lease, so it may have commits that {} lacks. It stays closed until they are discarded",
+            "{name} could take writes in {region} without the lease, so it may have commits that {} lacks. It stays closed until they are discarded",
             facts.writer
         )
     };
@@ -429,7 +432,7 @@ fn while_serving(facts: &Facts<'_>) -> Vec<Finding> {
     );
     if facts.is_flapping() {
         let text = format!(
-            "{name} has failed over three times in ten minutes. Until the first of them is ten minutes old, it moves only from a primary that is stopped or closed"
+            "{name} has failed over three times in ten minutes. Until the first of them is ten minutes old, it moves only from a primary that is stopped, closed or a standby"
         );
         all.push(finding(true, text, format!("baton run list --plan {}", Job::Move.plan(name))));
     }

@@ -212,6 +212,7 @@ fn synchronize(facts: &Facts<'_>, copies: BTreeSet<String>) -> Orders {
 /// The run checks the loss again after the fence.
 fn fail_over(facts: &Facts<'_>) -> Orders {
     let is_plainly_down = facts.is(facts.writer, Role::Stopped)
+        || facts.is(facts.writer, Role::Standby)
         || !facts.holds_permit(facts.writer)
         || facts.ports(facts.writer) == Ports::RunOut;
     let may_move = facts.service.file.is_automatic

@@ -171,7 +171,7 @@ impl World {
             Supervisor(side)
                 if !self.hosts[side].is_off && !self.hosts[side].server.runs && !self.has_lost_data() =>
             {
-                self.hosts[side].server.runs = true
+                self.hosts[side].server.start(self.setting)
             }
             Hang(side) if self.hosts[side].server.runs && !self.hosts[side].server.hangs => {
                 self.hosts[side].server.hangs = true

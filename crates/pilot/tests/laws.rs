@@ -264,13 +264,14 @@ impl World {
 }
 
 impl Setting {
-    pub(crate) const ALL: [Setting; 6] = [
+    pub(crate) const ALL: [Setting; 7] = [
         Setting::Database,
         Setting::WithApplication,
         Setting::Synchronous,
         Setting::WithCanary,
         Setting::Three,
         Setting::SynchronousThree,
+        Setting::Guarded,
     ];
 
     pub(crate) fn sides(self) -> usize {

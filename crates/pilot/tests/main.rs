@@ -147,6 +147,11 @@ fn a_synchronous_pair_keeps_all_laws() {
 }
 
 #[test]
+fn a_database_that_starts_as_a_standby_keeps_all_laws() {
+    search(Setting::Guarded);
+}
+
+#[test]
 fn a_database_with_a_canary_keeps_all_laws() {
     search(Setting::WithCanary);
 }

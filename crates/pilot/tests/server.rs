@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use baton_engine::managed::Role;
 
+use crate::world::Setting;
+
 /// How many commits a slow copy lacks.
 const LAG: usize = 3;
 
@@ -55,6 +57,11 @@ impl Server {
             (_, true) => Role::Primary,
             (_, false) => Role::Standby,
         }
+    }
+
+    pub(crate) fn start(&mut self, setting: Setting) {
+        self.is_primary &= self.runs || setting != Setting::Guarded;
+        self.runs = true;
     }
 
     pub(crate) fn stop(&mut self) {

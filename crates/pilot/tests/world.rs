@@ -42,6 +42,8 @@ pub(crate) enum Setting {
     WithCanary,
     Three,
     SynchronousThree,
+    /// As with Redis and MySQL: a primary starts as a standby, and `stop` only makes it one.
+    Guarded,
 }
 
 #[derive(Clone)]
@@ -378,7 +380,8 @@ impl World {
         if !self.reaches_leader(side) || agent.is_dead {
             return;
         }
-        let mut outputs = server.status(self.now_ms, self.setting != Setting::WithApplication);
+        let mut outputs =
+            server.status(self.now_ms, !matches!(self.setting, Setting::WithApplication | Setting::Guarded));
         if self.setting.is_synchronous() && server.role(self.now_ms) == Role::Primary {
             let waiting = if self.confirming(side).is_some() { "synchronous" } else { "blocked" };
             outputs.insert("commits".into(), if server.awaits.is_empty() { "alone" } else { waiting }.into());
@@ -425,9 +428,10 @@ impl World {
         match verb {
             "start-app" | "stop-app" => host.has_application = verb == "start-app",
             "route" => self.routed = Some(side),
+            "stop" if self.setting == Setting::Guarded && !server.hangs => server.is_primary = false,
             "stop" => server.stop(),
             _ if server.hangs => return Err(1),
-            "start" if server.lineage.is_some() => server.runs = true,
+            "start" if server.lineage.is_some() => server.start(self.setting),
             "prepare" if server.runs => {}
             "synchronize" if server.runs => {
                 server.awaits = environment["BATON_COPIES"].split_terminator(',').map(side_in).collect();

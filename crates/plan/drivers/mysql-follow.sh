@@ -21,14 +21,17 @@ save() {
 
 clone() {
   echo "this side gets a new copy, because $1"
+  ask_primary "$other_engines"
+  [ -z "$said" ] || refuse "$said"
   ask_primary "$(install_plugin clone mysql_clone.so)"
   rm -f "$data/baton.lineage"
   # Without its lineage and its channel, an unfinished copy cannot pass for a whole one.
   tell "RESET $replica ALL; SET GLOBAL super_read_only = OFF; SET sql_log_bin = 0; DROP TABLE IF EXISTS baton.lineage; $(install_plugin clone mysql_clone.so)
     SET GLOBAL clone_valid_donor_list = '$primary'; ${tls:+SET GLOBAL clone_ssl_ca = $(quote "$tls");}"
-  # The server ends afterwards. Error 3707 says that nothing will start it again.
-  patience=43200 ask "CLONE INSTANCE FROM '$user'@'$BATON_PRIMARY_HOST':$BATON_PRIMARY_PORT IDENTIFIED BY $(quote "$password")" ||
-    case $said in *'ERROR 3707'* | *'ERROR 2013'*) ;; *) echo "$said" >&2; exit 1 ;; esac
+  # The server ends afterwards. Error 3707 says that nothing will start it again. A primary gives one clone at a time.
+  until patience=43200 ask "CLONE INSTANCE FROM '$user'@'$BATON_PRIMARY_HOST':$BATON_PRIMARY_PORT IDENTIFIED BY $(quote "$password")"; do
+    case $said in *'ERROR 3707'* | *'ERROR 2013'*) break ;; *'Too many concurrent clone'*) sleep 2 ;; *) echo "$said" >&2; exit 1 ;; esac
+  done
   old=$(find_pids)
   while [ -n "$old" ] && [ "$(find_pids)" = "$old" ]; do sleep 0.1; done
   bring_up
@@ -37,7 +40,11 @@ clone() {
 
 # Returns 1 if the copy cannot go on from its data.
 replicate() {
-  [ "$BATON_PARAM_SYNCHRONOUS" = false ] || tell "SET GLOBAL super_read_only = OFF; $(install_plugin rpl_semi_sync_replica semisync_replica.so) SET PERSIST rpl_semi_sync_replica_enabled = ON"
+  # A replica confirms transactions only if the primary had its plugin when it connected.
+  if [ "$BATON_PARAM_SYNCHRONOUS" = true ]; then
+    ask_primary "$(install_plugin rpl_semi_sync_source semisync_source.so)"
+    tell "SET GLOBAL super_read_only = OFF; $(install_plugin rpl_semi_sync_replica semisync_replica.so) SET PERSIST rpl_semi_sync_replica_enabled = ON"
+  fi
   tell "SET GLOBAL super_read_only = ON; STOP $replica; RESET $replica;
     $change ${option}_HOST = '$BATON_PRIMARY_HOST', ${option}_PORT = $BATON_PRIMARY_PORT, ${option}_USER = '$user', ${option}_PASSWORD = $(quote "$password"),
       ${option}_AUTO_POSITION = 1, ${option}_CONNECT_RETRY = 1, GET_${option}_PUBLIC_KEY = 1, ${option}_SSL = $has_tls
@@ -73,7 +80,8 @@ fi
 bring_up
 end_sessions || :
 commit_alone || :
-require_setup
+# The replica must be able to receive the conversion of a table.
+(other_engines="SELECT 1 FROM DUAL WHERE FALSE"; require_setup)
 require_state
 tell "SET PERSIST super_read_only = ON; STOP $replica; SELECT @@server_id"
 [ "$said" != "$primary_id" ] && [ "$uuid" != "$primary_uuid" ] || refuse "this server has the server_id or the server_uuid of the primary; give it its own"
@@ -85,7 +93,7 @@ extra=$said
 # A copy that has stayed connected may have the first transactions of the new lineage.
 if [ -n "$extra" ] && [ "$source" = "$primary_uuid" ] && [ "$writer" != "$primary_uuid" ]; then subtract "'$extra'" "'$newest'"; extra=$said; fi
 saved=$BATON_PARAM_SCRATCH/baton-$BATON_SERVICE-$BATON_REGION-discarded-$(printf %s "$extra" | cksum | cut -d' ' -f1).sql
-tell "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema NOT IN ('mysql', 'sys', 'performance_schema', 'information_schema', 'baton')"
+tell "SELECT COUNT(*) $own_tables"
 if [ -n "$extra" ] && [ "$said" != 0 ] && [ ! -e "$saved" ]; then
   subtract "'$errant'" "'$newest'"
   if [ "$BATON_DISCARD" != all ] && { [ -n "$said" ] || [ "${lineage%/*}" != "${wanted%/*}" ]; }; then

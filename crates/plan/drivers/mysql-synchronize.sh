@@ -7,15 +7,8 @@ if [ "$BATON_COMMITS" = alone ]; then
   exit
 fi
 # With a shorter timeout, the server would go on alone without telling Baton.
-tell "$(install_plugin rpl_semi_sync_source semisync_source.so)
-  SET GLOBAL rpl_semi_sync_source_timeout = 4294967295, GLOBAL rpl_semi_sync_source_wait_point = AFTER_SYNC, GLOBAL rpl_semi_sync_source_wait_no_replica = ON,
-    GLOBAL rpl_semi_sync_source_wait_for_replica_count = 1;
-  SELECT variable_value FROM performance_schema.global_status WHERE variable_name = 'Rpl_semi_sync_source_clients'"
-if [ "$said" = 0 ]; then
-  # A replica that has connected before the plugin was installed confirms nothing until it connects again.
-  tell "SELECT CONCAT('KILL ', id, ';') FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%'"
-  ask "$said" --force || :
-fi
+tell "SET GLOBAL rpl_semi_sync_source_timeout = 4294967295, GLOBAL rpl_semi_sync_source_wait_point = AFTER_SYNC, GLOBAL rpl_semi_sync_source_wait_no_replica = ON,
+    GLOBAL rpl_semi_sync_source_wait_for_replica_count = 1"
 for _ in $(seq 30); do
   tell "SELECT variable_value FROM performance_schema.global_status WHERE variable_name = 'Rpl_semi_sync_source_clients'"
   [ "$said" = 0 ] || { tell 'SET GLOBAL rpl_semi_sync_source_enabled = ON'; exit; }

@@ -49,6 +49,9 @@ count() {
 }
 
 enabled_events="(SELECT IFNULL(GROUP_CONCAT(HEX(CONCAT(event_schema, '.', event_name)) ORDER BY 1), '') FROM information_schema.events WHERE status = 'ENABLED')"
+own_tables="FROM information_schema.tables WHERE table_schema NOT IN ('mysql', 'sys', 'performance_schema', 'information_schema', 'baton')"
+other_engines="SELECT CONCAT('the table ', table_schema, '.', table_name, ' has the engine ', engine, ', and a clone would leave it empty; convert it to InnoDB')
+  $own_tables AND engine NOT IN ('InnoDB', 'MEMORY', 'BLACKHOLE', 'FEDERATED', 'MRG_MYISAM') LIMIT 3"
 channel="FROM performance_schema.replication_connection_status WHERE channel_name = ''"
 received="IFNULL((SELECT received_transaction_set $channel), '')"
 
@@ -109,6 +112,7 @@ require_setup() {
       FROM setting WHERE (name RLIKE '^rpl_semi_sync_(master|slave)_enabled' OR name = 'version' AND value RLIKE '^8.0.(1|2[0-5])') AND $BATON_PARAM_SYNCHRONOUS
     UNION SELECT CONCAT('the server has the replication channel ', channel_name, ', which a failover would leave behind')
       FROM performance_schema.replication_connection_configuration WHERE channel_name <> ''
+    UNION ($other_engines)
     UNION SELECT 'the server is a delayed replica, which cannot take over in time' FROM performance_schema.replication_applier_configuration WHERE desired_delay > 0
     UNION SELECT 'the server has replication filters, so it is no complete copy' FROM performance_schema.replication_applier_global_filters
     UNION SELECT 'the server has replication filters, so it is no complete copy' FROM performance_schema.replication_applier_filters"

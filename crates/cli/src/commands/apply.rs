@@ -67,7 +67,23 @@ pub(crate) async fn run(arguments: ApplyArgs) -> Result<Exit, Failure> {
         client = client.with_deadline(DEFAULT_TIMEOUT + work);
     }
     let mut options = ApplyOptions::default();
-    (options.set, options.prune, options.adopt, options.dry_run) = (set, prune, adopt, dry_run);
+    (options.set, options.prune, options.adopt, options.dry_run) = (set, prune, adopt, true);
+    let excluded = if prune { exclude.documents(&paths) } else { BTreeMap::new() };
+    if !excluded.is_empty() {
+        let planned = client.apply(&files, &options, &origin).await?.documents;
+        for document in planned.into_iter().filter(|document| document.change == DocumentChange::Deleted) {
+            if let Some(file) = excluded.get(&(document.kind, document.name.clone())) {
+                let message = format!(
+                    "nothing was applied: --prune would delete `{}`, whose file {file} is only excluded",
+                    document.name
+                );
+                return Err(
+                    Failure::new(Exit::InvalidPlan, message).hint("delete the file, or do not exclude it")
+                );
+            }
+        }
+    }
+    options.dry_run = dry_run;
     let applied = client.apply(&files, &options, &origin).await?;
     for warning in &applied.warnings {
         stderr::notice(&format!("warning: {warning}"), change.output.format);

@@ -1,7 +1,9 @@
 //! Reads the documents of files and directories, and skips those of other tools.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use baton_engine::plans::document::MAX_DOCUMENTS;
-use baton_plan::{MAX_BYTES, size, split_documents};
+use baton_plan::{MAX_BYTES, parse_yaml, size, split_documents};
 
 use crate::failure::Failure;
 use crate::output::{Format, stderr};
@@ -14,8 +16,37 @@ const MAX_SPLIT_BYTES: usize = 64 << 20;
 #[derive(Debug, clap::Args)]
 pub(crate) struct ExcludeArgs {
     /// Leave out the files and folders of a directory whose name or path matches, such as 'values*.yaml'; repeatable
-    #[arg(long, value_name = "PATTERN")]
+    #[arg(long, value_name = "PATTERN", value_parser = parse_pattern)]
     exclude: Vec<glob::Pattern>,
+}
+
+fn parse_pattern(text: &str) -> Result<glob::Pattern, glob::PatternError> {
+    text.trim_end_matches('/').parse()
+}
+
+impl ExcludeArgs {
+    /// The file of each document that the flag leaves out, by its kind and name.
+    pub(crate) fn documents(&self, paths: &[String]) -> BTreeMap<(String, String), String> {
+        let list = |excluded| BTreeSet::from_iter(directory::expand(paths, excluded).unwrap_or_default());
+        let mut found = BTreeMap::new();
+        if self.exclude.is_empty() {
+            return found;
+        }
+        for file in list(&[]).difference(&list(&self.exclude)) {
+            let bytes = plan_file::read(file).unwrap_or_default();
+            for part in
+                split_documents(&String::from_utf8_lossy(&bytes)).iter().filter(|part| !part.is_foreign)
+            {
+                let document = parse_yaml(part.text).unwrap_or_default();
+                if let (Some(kind), Some(name)) =
+                    (document["kind"].as_str(), document["metadata"]["name"].as_str())
+                {
+                    found.insert((kind.to_owned(), name.to_owned()), file.clone());
+                }
+            }
+        }
+        found
+    }
 }
 
 /// A whole file, or one of its documents.

@@ -46,7 +46,10 @@ fn is_foreign(text: &str) -> bool {
         return false;
     }
     let Ok(document) = parse(text) else { return false };
-    let Value::Map(entries) = &document.value else { return false };
+    let Value::Map(entries) = &document.value else {
+        // A list, such as a playbook, is a mistake only if it has documents in it.
+        return matches!(document.value, Value::List(_)) && !text.contains("baton/");
+    };
     let Some(version) = document.child_node("apiVersion").and_then(Node::text) else {
         let is_kustomization = document.child_node("kind").and_then(Node::text) == Some("Kustomization");
         return is_kustomization
@@ -108,6 +111,7 @@ mod tests {
             "{apiVersion: upgrade.cattle.io/v1, kind: Plan}",
             "{apiVersion: v2, name: chart}",
             "{kind: Kustomization, resources: []}",
+            "- {hosts: all, tasks: []}",
             "{\"$schema\": x, \"extends\": []}",
         ] {
             assert!(is_foreign(foreign), "{foreign}");
@@ -122,6 +126,7 @@ mod tests {
             "{apiversion: baton/v1}",
             "{kind: Plan, spec: {}}",
             "{}",
+            "[{apiVersion: baton/v1, kind: Plan}]",
             "{apiVersion: apps/v1, kind: [",
         ] {
             assert!(!is_foreign(own), "{own}");
