@@ -17,5 +17,5 @@ mod tls;
 
 pub use act::act;
 pub(crate) use fault::add_fault_limits;
-pub use haproxy::shift_haproxy;
+pub use haproxy::{operate_haproxy, shift_haproxy};
 pub(crate) use result::{ExitMeaning, exit_meaning};

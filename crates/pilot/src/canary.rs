@@ -33,6 +33,20 @@ impl<'a> Results<'a> {
         self.all.iter().any(|result| result.failure.is_none())
     }
 
+    /// The results for some of the sides.
+    pub(crate) fn on(&self, is_kept: impl Fn(&str) -> bool) -> Results<'a> {
+        Results { all: self.all.iter().copied().filter(|result| is_kept(&result.side)).collect(), ..*self }
+    }
+
+    pub(crate) fn succeeds_on(&self, region: &str) -> bool {
+        self.on(|side| side == region).has_success()
+    }
+
+    /// Why a side serves no sender.
+    pub(crate) fn failure_on(&self, region: &str) -> Option<&'a str> {
+        self.on(|side| side == region).unserved().first().map(|(_, failure)| failure.message.as_str())
+    }
+
     fn failures(&self) -> impl Iterator<Item = (&'a CanaryResult, &'a CanaryFailure)> {
         self.all.iter().filter_map(|result| Some((*result, result.failure.as_ref()?)))
     }

@@ -51,7 +51,7 @@ pub fn senders<'a>(
     let mut chosen = Vec::from_iter(regions.filter_map(agent_in).take(MAX_SENDERS));
     // A server's own host passes firewalls that stop its clients. After a failover, it first counts its writes to the old side.
     let is_counting = record.clients().open_outage().is_some_and(|outage| outage.sides != sides);
-    if chosen.len() == MAX_SENDERS && !is_counting {
+    if chosen.len() == MAX_SENDERS && !is_counting && service.at_least.is_none() {
         chosen.retain(|(region, agent)| !(sides.contains(region) && host_agent(region) == Some(agent)));
     }
     chosen

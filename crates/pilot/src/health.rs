@@ -6,6 +6,7 @@ use baton_engine::{Stamp, State};
 use crate::canary::Results;
 use crate::facts::Facts;
 use crate::problems::{self, Finding};
+use crate::traffic;
 
 /// A service at one time.
 pub(crate) enum Judged<'a> {
@@ -37,6 +38,7 @@ impl<'a> Judged<'a> {
     pub(crate) fn health(&self) -> Health {
         let serves = match self {
             Judged::Managed(facts) if facts.service.record.pause.is_some() => return Health::Paused,
+            Judged::Managed(facts) if facts.service.file.is_active_active() => traffic::serves(facts),
             Judged::Managed(facts) if facts.commits() == Some(Commits::Blocked) || facts.fails_clients() => {
                 Some(false)
             }
@@ -55,6 +57,7 @@ impl<'a> Judged<'a> {
     /// Why it is down, in a few words.
     pub(crate) fn cause(&self) -> String {
         match self {
+            Judged::Managed(facts) if facts.service.file.is_active_active() => traffic::cause(facts),
             Judged::Managed(facts) => problems::cause(facts),
             Judged::Handwritten(Handwritten { state, name, canary, .. }) => {
                 canary.outage().unwrap_or_else(|| {

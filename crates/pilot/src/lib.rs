@@ -9,6 +9,7 @@
 //! | How healthy is a service? What do the results of its canary mean? | `health`, `canary` |
 //! | Who sends the canary? When does an outage begin and end? | `clients` |
 //! | What is wrong, and when does that call a person? | `problems` |
+//! | Which side of an active-active service gets traffic? | `traffic` |
 //! | How often is `status` asked? When is the permit timed? | `watch` |
 
 mod canary;
@@ -17,6 +18,7 @@ mod facts;
 mod health;
 mod problems;
 mod table;
+mod traffic;
 mod watch;
 
 use baton_engine::managed::{Health, Order, Question, Report};
@@ -27,6 +29,7 @@ pub use crate::clients::{Sample, client_news, senders};
 use crate::facts::Facts;
 use crate::health::Judged;
 pub use crate::table::{ROWS, Row};
+pub use crate::traffic::{TRAFFIC_ROWS, risks_of_draining};
 pub use crate::watch::{can_take_over, due_sides};
 
 /// What the pilot makes of a service.
@@ -47,7 +50,9 @@ pub struct Decision {
 
 /// Judges a service. `None` if it is not registered.
 pub fn decide(state: &State, name: &str, now: Stamp) -> Option<Decision> {
-    decide_by(&ROWS, state, name, now)
+    let is_active_active =
+        state.service(name)?.0.managed.as_ref().is_some_and(|file| file.is_active_active());
+    decide_by(if is_active_active { &TRAFFIC_ROWS } else { &ROWS }, state, name, now)
 }
 
 /// The same with other rows, so that a search can show why each row is needed.

@@ -7,6 +7,7 @@ use baton_plan::duration::format;
 use baton_plan::managed::Job;
 
 use crate::facts::Facts;
+use crate::traffic;
 
 /// How long Baton tries by itself before it calls a person.
 pub(crate) const PATIENCE_MS: u64 = 30_000;
@@ -79,6 +80,8 @@ pub(crate) fn find(facts: &Facts<'_>) -> Vec<Finding> {
         all.push(finding(true, text, "baton cluster confirm-data current"));
     } else if service.lease.is_some_and(|lease| lease.foreign_permit().is_some()) {
         // Only the file can help, and the problem of the keepers says so.
+    } else if service.file.is_active_active() {
+        all.extend(traffic::find(facts));
     } else if facts.writer.is_empty() {
         all.push(no_writer(facts));
     } else {
@@ -96,7 +99,7 @@ pub(crate) fn find(facts: &Facts<'_>) -> Vec<Finding> {
     all
 }
 
-fn show(facts: &Facts<'_>) -> String {
+pub(crate) fn show(facts: &Facts<'_>) -> String {
     format!("baton service show {}", facts.service.name)
 }
 
@@ -306,13 +309,13 @@ fn own_commits(facts: &Facts<'_>, region: &str) -> Option<Finding> {
         .then(|| finding(true, text(), format!("baton service discard {name} {region} --reason \"…\"")))
 }
 
-fn keeps_failing(facts: &Facts<'_>, job: Job, region: &str) -> bool {
+pub(crate) fn keeps_failing(facts: &Facts<'_>, job: Job, region: &str) -> bool {
     let streak = facts.streak(job, region);
     let failures = streak.iter().take_while(|one| one.failure.is_some() && one.task.is_automatic).count();
     failures >= MAX_FAILURES || streak.len() >= MAX_REPETITIONS && job != Job::Move
 }
 
-fn last_failure(facts: &Facts<'_>, job: Job, region: &str) -> Option<String> {
+pub(crate) fn last_failure(facts: &Facts<'_>, job: Job, region: &str) -> Option<String> {
     let streak = facts.streak(job, region);
     let EndedTask { run, failure, .. } = streak.first()?;
     match failure {
@@ -323,15 +326,17 @@ fn last_failure(facts: &Facts<'_>, job: Job, region: &str) -> Option<String> {
     }
 }
 
+pub(crate) fn status_failure(facts: &Facts<'_>, region: &str) -> Option<Finding> {
+    let (why, since_ms) = facts.side(region).failure.as_ref().filter(|_| facts.service.has_agent(region))?;
+    let text = format!("`status` of {} fails in {region}: {why}", facts.service.name);
+    Some(finding(facts.now_ms >= since_ms + PATIENCE_MS, text, show(facts)))
+}
+
 /// A verb that fails on a side that is not yet as it should be.
 fn failing_verb(facts: &Facts<'_>, region: &str) -> Option<Finding> {
-    let (service, side, name) = (&facts.service, facts.side(region), facts.service.name);
-    if let Some((why, since_ms)) = side.failure.as_ref().filter(|_| service.has_agent(region)) {
-        return Some(finding(
-            facts.now_ms >= since_ms + PATIENCE_MS,
-            format!("`status` of {name} fails in {region}: {why}"),
-            show(facts),
-        ));
+    let service = &facts.service;
+    if let Some(found) = status_failure(facts, region) {
+        return Some(found);
     }
     let is_unfinished = |job: &Job| match job {
         Job::Route => service.record.routed.as_deref() != Some(region),
@@ -381,6 +386,21 @@ fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Finding> {
     Some(finding(false, format!("{name} could not fail over to {region}: {why}"), next))
 }
 
+/// Automation is off, or a part of the service is not registered.
+pub(crate) fn unattended(facts: &Facts<'_>) -> Vec<Finding> {
+    let name = facts.service.name;
+    let off = facts.state.automations.off().map(|_| {
+        finding(
+            false,
+            format!("automation is off, so Baton would not recover {name}"),
+            "baton automation on --reason \"…\"",
+        )
+    });
+    let missing =
+        facts.state.missing_parts(name).into_iter().map(|problem| finding(false, problem.what, problem.next));
+    off.into_iter().chain(missing).collect()
+}
+
 fn while_serving(facts: &Facts<'_>) -> Vec<Finding> {
     let (service, name, writer) = (&facts.service, facts.service.name, facts.writer);
     let mut all = Vec::new();
@@ -420,16 +440,7 @@ fn while_serving(facts: &Facts<'_>) -> Vec<Finding> {
     if facts.commits() == Some(Commits::Alone) {
         all.push(finding(false, format!("the commits of {name} wait for no copy"), show(facts)));
     }
-    if facts.state.automations.off().is_some() {
-        all.push(finding(
-            false,
-            format!("automation is off, so Baton would not recover {name}"),
-            "baton automation on --reason \"…\"",
-        ));
-    }
-    all.extend(
-        facts.state.missing_parts(name).into_iter().map(|problem| finding(false, problem.what, problem.next)),
-    );
+    all.extend(unattended(facts));
     if facts.is_flapping() {
         let text = format!(
             "{name} has failed over three times in ten minutes. Until the first of them is ten minutes old, it moves only from a primary that is stopped, closed or a standby"

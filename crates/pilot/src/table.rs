@@ -21,18 +21,18 @@ const AWAY_MS: u64 = 3000;
 /// A copy may need this long for its recovery.
 const RECOVERY_MS: u64 = 10 * MINUTE_MS;
 
-type Orders = Option<Vec<Order>>;
+pub(crate) type Orders = Option<Vec<Order>>;
 
 /// One row of the table.
 #[derive(Clone, Copy)]
 pub struct Row {
     /// What it does.
     pub name: &'static str,
-    rule: Rule,
+    pub(crate) rule: Rule,
 }
 
 #[derive(Clone, Copy)]
-enum Rule {
+pub(crate) enum Rule {
     Service(fn(&Facts<'_>) -> Orders),
     Side(fn(&Facts<'_>, &str) -> Orders),
 }

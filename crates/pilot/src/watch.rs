@@ -22,6 +22,7 @@ pub fn due_sides<'a>(state: &'a State, name: &str, now: Stamp) -> Vec<&'a str> {
     let is_repeating =
         record.ended.back().is_some_and(|last| facts.streak(last.task.job, &last.task.side).len() > 2);
     let is_quick = !is_settled
+        && !service.file.is_active_active()
         && (!is_repeating || facts.moving().is_some())
         && changes.max().is_some_and(|ms| facts.now_ms < ms + QUICK_FOR_MS);
     let is_due = |region: &&str| {
@@ -31,7 +32,7 @@ pub fn due_sides<'a>(state: &'a State, name: &str, now: Stamp) -> Vec<&'a str> {
             true => side.answered_ms + QUICK_INTERVAL_MS,
             false => (side.asked_ms + service.file.interval_ms).max(side.answered_ms + QUICK_INTERVAL_MS),
         };
-        facts.now_ms >= due_ms && !side.is_hidden() && service.agent(region).is_some_and(|agent| agent.live)
+        facts.now_ms >= due_ms && !side.is_hidden() && service.asked_side(region).is_some()
     };
     facts.regions().filter(is_due).collect()
 }

@@ -9,6 +9,7 @@ mod faults;
 mod keeper;
 mod laws;
 mod server;
+mod traffic;
 mod world;
 
 use std::collections::{BTreeMap, HashSet};

@@ -53,7 +53,8 @@ pub const KITS: &[Kit] = &[
             "leave.yaml",
             "return.yaml",
             "leave.drill.yaml",
-            "REGION-lost.trigger.yaml"
+            "REGION-lost.trigger.yaml",
+            "REGION-sick.trigger.yaml"
         ],
         []
     ),

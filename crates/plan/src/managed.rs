@@ -21,6 +21,10 @@ pub const COMMITS: &str = "commits";
 pub const COPIES: &str = "copies";
 /// The parameter of each verb with the regions of all sides.
 pub const SIDES: &str = "sides";
+/// The parameter of `admit` with the side's part of its usual traffic, in percent.
+pub const SHARE: &str = "share";
+/// The value of `with` that says how many requests of a side may fail, in percent.
+pub const MAX_ERRORS: &str = "max-errors";
 /// The exit code with which `follow` refuses to discard commits.
 pub const HAS_OWN_COMMITS: i32 = 77;
 
@@ -81,6 +85,10 @@ pub enum Job {
     Route,
     /// Lets commits wait for a copy, or go on without one.
     Synchronize,
+    /// Takes a side of an active-active service out of the traffic.
+    Drain,
+    /// Gives such a side a share of its traffic.
+    Admit,
 }
 
 /// What a step of a generated plan does.
@@ -109,17 +117,23 @@ pub enum Verb {
     Fence,
     /// Waits until `status` shows the new primary. It needs no agent.
     Verify,
+    /// `drain`.
+    Drain,
+    /// `admit`.
+    Admit,
 }
 
 impl Job {
     /// All jobs, each with the end of its plan's name.
-    pub const WORDS: [(&str, Job); 6] = [
+    pub const WORDS: [(&str, Job); 8] = [
         ("start", Job::Start),
         ("stop", Job::Stop),
         ("move", Job::Move),
         ("follow", Job::Follow),
         ("route", Job::Route),
         ("synchronize", Job::Synchronize),
+        ("drain", Job::Drain),
+        ("admit", Job::Admit),
     ];
 
     /// The end of its plan's name.
@@ -140,7 +154,7 @@ impl Job {
 }
 
 impl Verb {
-    const STEPS: [(&str, Verb); 11] = [
+    const STEPS: [(&str, Verb); 13] = [
         ("start", Verb::Start),
         ("stop", Verb::Stop),
         ("promote", Verb::Promote),
@@ -152,6 +166,8 @@ impl Verb {
         ("rehearse", Verb::Rehearse),
         ("fence", Verb::Fence),
         ("verify", Verb::Verify),
+        ("drain", Verb::Drain),
+        ("admit", Verb::Admit),
     ];
 
     /// The name of its step.
@@ -195,6 +211,11 @@ impl Managed {
     /// Whether it has `promote`, and so needs keepers.
     pub fn has_data(&self) -> bool {
         self.rpo_ms.is_some()
+    }
+
+    /// Whether all of its sides should serve.
+    pub fn is_active_active(&self) -> bool {
+        self.has_plan(Job::Drain)
     }
 
     /// The side in a region.

@@ -1,5 +1,7 @@
 //! `haproxy`: one command of the runtime API. HAProxy reports errors only as text; an empty answer means success.
 
+mod driver;
+mod shares;
 mod shift;
 pub(crate) mod stage;
 
@@ -10,6 +12,7 @@ use std::time::Duration;
 
 use serde::Deserialize;
 
+pub use driver::operate_haproxy;
 pub use shift::shift_haproxy;
 
 use super::call::NativeCall;

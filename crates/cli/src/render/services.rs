@@ -158,6 +158,9 @@ fn render_outages(service: &Service) -> String {
 
 /// A row for each side of a managed service.
 fn render_sides(service: &Service) -> String {
+    if service.sides.iter().any(|side| side.share.is_some()) {
+        return render_shares(service);
+    }
     let mut table = Table::new(&["SIDE", "SHOULD BE", "STATUS", "CLIENTS", "POSITION", "LINEAGE", "BEHIND"]);
     let has_primary = service.sides.iter().any(|side| side.primary);
     for side in &service.sides {
@@ -174,6 +177,21 @@ fn render_sides(service: &Service) -> String {
         table.row(cells.map(Cell::from));
     }
     if service.sides.is_empty() { String::new() } else { table.text() }
+}
+
+fn render_shares(service: &Service) -> String {
+    let mut table = Table::new(&["SIDE", "SHARE", "STATUS", "DRAINED BY"]);
+    for side in &service.sides {
+        let status = match side.role.to_string() {
+            _ if side.sick => "sick".to_owned(),
+            role if role == "primary" => "healthy".to_owned(),
+            role => role,
+        };
+        let drained_by = side.drained_by.as_deref().or((side.share == Some(0)).then_some("Baton"));
+        let share = or_dash(side.share.map(|percent| format!("{percent} %")));
+        table.row([side.region.clone(), share, status, or_dash(drained_by)].map(Cell::from));
+    }
+    table.text()
 }
 
 /// A row for each region, with the recovery from its loss, and the reasons below the table.

@@ -30,11 +30,14 @@ impl Balancer {
         );
         cluster.register("service", "shop", &service);
         cluster.baton(&[&["plan", "new", "--from", kit, &cluster.file("shop")], params].concat()).success();
-        let [address, east, west] = cluster.free_addresses();
+        let [address, east, west, relay] = cluster.free_addresses();
         let mut config = fs::read_to_string(cluster.path("shop/haproxy.cfg"))
             .unwrap()
             .replace("/run/haproxy", &cluster.file("shop"))
             .replace("127.0.0.1 port 7080", &agent.replace(':', " port "))
+            .replace("agent 127.0.0.1:7080", &format!("agent {agent}"))
+            .replace("127.0.0.1 port 7081", &relay.replace(':', " port "))
+            .replace("127.0.0.1:7081", &relay)
             .replace("127.0.0.1:5000", &address)
             .replace("backend shop\n", &format!("listen shop\n bind {address}\n timeout client 1m\n"));
         for (side, own) in [("east", east), ("west", west)] {

@@ -27,7 +27,7 @@ views! {
     wire;
 
     // Services
-    ManagedSideView => ServiceSide { region, host, port, primary, role, position, lineage, follows, open, loss_ms }
+    ManagedSideView => ServiceSide { region, host, port, primary, role, position, lineage, follows, open, loss_ms, share, drained_by, sick }
     CanaryView => CanaryResult { from, side, failure }
     AvailabilityView => Availability { since = since_ms, watched_ms, down_ms }
     OutageView => Outage {

@@ -112,6 +112,12 @@ pub struct ServiceSide {
     pub open: Option<bool>,
     /// The time of writes that a move to it would lose at most, if that is known.
     pub loss_ms: Option<u64>,
+    /// In an active-active service: the percentage of its usual traffic that it should get.
+    pub share: Option<u32>,
+    /// The person who has drained it.
+    pub drained_by: Option<String>,
+    /// Whether a side of an active-active service is silent, or fails its checks or its clients.
+    pub sick: bool,
 }
 
 /// The lease by which only one side of a service answers clients.

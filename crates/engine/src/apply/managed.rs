@@ -3,4 +3,5 @@
 mod attempts;
 mod files;
 mod orders;
+pub(super) mod shares;
 mod wishes;

@@ -83,6 +83,12 @@ impl ManagedState {
         side.idle = (status.role != Role::Primary)
             .then(|| side.idle.filter(|_| was_heard && !has_written).unwrap_or(now));
         (side.status, side.failure) = (Some(status.clone()), None);
+        if let Some(traffic) = &status.traffic {
+            side.share.note(traffic, now.time_ms);
+            if status.role == Role::Primary && traffic.errors < traffic.requests {
+                self.served = Some(asked);
+            }
+        }
         if self.writer.as_deref() == Some(region) {
             self.settle_promotion(region, &status, asked.time_ms);
             if status.role == Role::Primary && (is_open || status.position.is_none()) {
@@ -254,6 +260,9 @@ impl ManagedState {
 
     pub(crate) fn end_task(&mut self, run: &str, failure: Option<String>, now_ms: u64) {
         let Some(task) = self.tasks.remove(run) else { return };
+        if task.share.is_some() {
+            self.note_change(&task.side, now_ms);
+        }
         self.ended.push_back(EndedTask { run: run.to_owned(), task, ended_ms: now_ms, failure });
         if self.ended.len() > MAX_ENDED {
             self.ended.pop_front();

@@ -25,12 +25,16 @@ pub enum Order {
     Cancel(String),
     /// Lets commits wait for any one of these copies, or for none.
     Await(BTreeSet<String>),
+    /// Gives a side of an active-active service this share, in percent. The run replaces one for the same side.
+    Share(String, u8),
+    /// Records whether such a side is sick.
+    Judge(String, bool),
 }
 
 impl Order {
     /// Whether it starts a run.
     pub fn starts_run(&self) -> bool {
-        matches!(self, Order::Run(..) | Order::Await(_))
+        matches!(self, Order::Run(..) | Order::Await(_) | Order::Share(..))
     }
 }
 

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::log::Stamp;
 use crate::managed::history::History;
 use crate::managed::orders::{Health, Question};
+use crate::managed::share::Share;
 use crate::managed::status::Status;
 
 /// A question that returns within this time is not paged again.
@@ -93,6 +94,8 @@ pub struct SideState {
     pub(crate) idle: Option<Stamp>,
     /// Since when its ports have been closed for writers.
     pub(crate) closed: Option<Stamp>,
+    /// Its traffic, in an active-active service.
+    pub share: Share,
 }
 
 /// How the data of a side relates to the writer's.
@@ -115,7 +118,7 @@ pub enum Standing {
 pub struct Task {
     /// Its plan.
     pub job: Job,
-    /// The writer when it was started.
+    /// The writer when it was started. For `drain` and `admit`, the side whose agent runs them.
     pub from: String,
     /// The side on which it works.
     pub side: String,
@@ -128,6 +131,24 @@ pub struct Task {
     pub(crate) loss_ms: Option<Option<u64>>,
     /// The copies for which `synchronize` lets commits wait.
     pub(crate) copies: Vec<String>,
+    /// The share that `drain` or `admit` gives its side.
+    pub(crate) share: Option<u8>,
+}
+
+impl Task {
+    pub(crate) fn new(job: Job, from: &str, side: &str, began_ms: u64) -> Task {
+        Task {
+            job,
+            from: from.to_owned(),
+            side: side.to_owned(),
+            began_ms,
+            is_automatic: false,
+            acceptance: None,
+            loss_ms: None,
+            copies: Vec::new(),
+            share: None,
+        }
+    }
 }
 
 /// A person accepts the loss of one move, to a side at this position or a later one.

@@ -8,6 +8,9 @@ use baton_plan::params::is_region;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
+use crate::managed::share::{FULL_SHARE, Traffic};
+
+const MAX_WARNING_CHARS: usize = 300;
 const MAX_LINEAGE_BYTES: usize = 200;
 const MAX_AWAITS_BYTES: usize = 500;
 const MAX_QUOTED_CHARS: usize = 40;
@@ -30,6 +33,8 @@ pub struct Status {
     pub committed: Option<u64>,
     /// The regions of the copies for any one of which commits wait. Without it, that may be any side.
     pub awaits: Option<BTreeSet<String>>,
+    /// Its traffic, in an active-active service.
+    pub traffic: Option<Box<Traffic>>,
 }
 
 /// The role of a server.
@@ -72,20 +77,54 @@ impl Commits {
     }
 }
 
+type Outputs = BTreeMap<String, String>;
+
+fn output<'a>(outputs: &'a Outputs, name: &str) -> Option<&'a str> {
+    outputs.get(name).map(|value| value.trim()).filter(|value| !value.is_empty())
+}
+
+fn wrong_output(outputs: &Outputs, name: &str, wanted: &str) -> String {
+    match output(outputs, name) {
+        None => format!("it has no output `{name}`; it must write `{name}=…` to the file $BATON_OUTPUT"),
+        Some(value) => {
+            let start = String::from_iter(value.chars().take(MAX_QUOTED_CHARS));
+            format!("its output `{name}` is {start:?}, and must be {wanted}")
+        }
+    }
+}
+
 impl Status {
+    /// Reads the outputs of `status` of an active-active service. Without `role`, the side counts as running.
+    ///
+    /// # Errors
+    /// What is wrong with them.
+    pub fn parse_traffic(outputs: &Outputs) -> Result<Status, String> {
+        let percent = |text: &str| text.trim().parse().ok().filter(|percent| *percent <= FULL_SHARE);
+        let shares = output(outputs, "share").and_then(|text| text.split(',').map(percent).collect());
+        let count = |name: &str| {
+            output(outputs, name)
+                .map_or(Ok(0), str::parse)
+                .map_err(|_| wrong_output(outputs, name, "a whole number"))
+        };
+        let (requests, errors) = (count("requests")?, count("errors")?);
+        let traffic = Traffic {
+            shares: shares.ok_or_else(|| wrong_output(outputs, "share", "a whole number from 0 to 100"))?,
+            is_manual: output(outputs, "manual") == Some("true"),
+            requests: requests.max(errors),
+            errors,
+            warning: output(outputs, "warning").map(|text| text.chars().take(MAX_WARNING_CHARS).collect()),
+        };
+        let role = output(outputs, "role").unwrap_or(Role::Primary.word());
+        let status = Status::parse(&Outputs::from([("role".to_owned(), role.to_owned())]), false)?;
+        Ok(Status { traffic: Some(Box::new(traffic)), ..status })
+    }
+
     /// Reads the outputs of `status`.
     ///
     /// # Errors
     /// What is wrong with them.
     pub fn parse(outputs: &BTreeMap<String, String>, has_data: bool) -> Result<Status, String> {
-        let get = |name: &str| outputs.get(name).map(|value| value.trim()).filter(|value| !value.is_empty());
-        let wrong = |name: &str, wanted: &str| match get(name) {
-            None => format!("it has no output `{name}`; it must write `{name}=…` to the file $BATON_OUTPUT"),
-            Some(value) => {
-                let start = String::from_iter(value.chars().take(MAX_QUOTED_CHARS));
-                format!("its output `{name}` is {start:?}, and must be {wanted}")
-            }
-        };
+        let (get, wrong) = (|name| output(outputs, name), |name, wanted| wrong_output(outputs, name, wanted));
         let role = [Role::Primary, Role::Standby, Role::Starting, Role::Stopped]
             .into_iter()
             .find(|role| get("role") == Some(role.word()))
@@ -98,6 +137,7 @@ impl Status {
             commits: None,
             committed: None,
             awaits: None,
+            traffic: None,
         };
         if let Some(text) = get("committed") {
             status.committed = Some(text.parse().map_err(|_| wrong("committed", "a whole number"))?);

@@ -134,7 +134,7 @@ impl State {
         let (service, _) = self.service(name)?;
         if let Some(managed) = &service.managed {
             let if_lost = (site != region).then(|| site.to_owned());
-            return (managed.sides.len() > 1)
+            return (managed.sides.len() > 1 && managed.has_plan(Job::Move))
                 .then(|| Scenario { if_lost, ..Scenario::regular(&Job::Move.plan(name)) });
         }
         // A run leaves the first region of a site.

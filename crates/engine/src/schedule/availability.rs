@@ -17,7 +17,7 @@ use crate::log::{Direction, Outcome};
 use crate::plans::kind::PlanKind;
 use crate::plans::size_limits::SizeLimits;
 use crate::plans::versions::Plans;
-use crate::regions::state::LostRegions;
+use crate::regions::state::{Contacts, Lost, LostRegions};
 use crate::run::index::queue::{Lack, Shortage};
 use crate::run::reason::Reason;
 use crate::run::resources::Resources;
@@ -33,6 +33,7 @@ pub(crate) struct Availability<'a> {
     pub(crate) run: &'a Run,
     pub(crate) plans: &'a Plans,
     pub(crate) lost: &'a LostRegions,
+    pub(crate) contacts: &'a Contacts,
     pub(crate) agents: &'a Agents,
     pub(crate) locks: &'a Locks,
     pub(crate) resources: &'a Resources,
@@ -82,6 +83,7 @@ impl State {
             run,
             plans,
             lost: &self.lost_for(run),
+            contacts: &self.contacts,
             agents,
             locks,
             resources,
@@ -161,10 +163,30 @@ impl<'a> Availability<'a> {
         }
     }
 
+    /// Whether a step stops a service in a region that was declared lost and answers again. Nothing else runs there.
+    pub(crate) fn stops_returned_side(&self, index: StepIndex, region: &str) -> bool {
+        let has_returned =
+            |lost: &Lost| lost.isolated_by.is_none() && !self.contacts.is_still_declared(region, lost);
+        let step = scope::step(self.run, self.plans, index);
+        self.lost.get(region).is_some_and(has_returned)
+            && self.rules.manages_services()
+            && self.agents.has_live_in(region)
+            && !step.elsewhere
+            && self.run.steps[index].direction == Direction::Do
+            && step.activity_changes().map(|change| change.activates).max() == Some(false)
+    }
+
     /// An agent that may do the step: of its region, and with the labels or the name that the plan wants.
     pub(crate) fn agent_for_step(&self, index: StepIndex, region: &str, slots: u32) -> Option<&'a Agent> {
-        let Some(wanted) = self.wanted_agents(index, region) else { return self.agent_for(region, slots) };
-        let is_lost = self.lost.contains_key(region);
+        let is_stop = self.stops_returned_side(index, region);
+        let Some(wanted) = self.wanted_agents(index, region) else {
+            return if is_stop {
+                self.agents.choose(|other| other == region, slots)
+            } else {
+                self.agent_for(region, slots)
+            };
+        };
+        let is_lost = self.lost.contains_key(region) && !is_stop;
         let right = |agent: &&Agent| {
             let place = &agent.join.region;
             let is_there = if is_lost { !self.lost.contains_key(place) } else { place == region };

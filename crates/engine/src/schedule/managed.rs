@@ -35,6 +35,10 @@ impl Transition<'_> {
     /// Notes that the newest attempt of a step may act.
     pub(crate) fn note_verb_begun(&mut self, index: StepIndex) {
         let (Some((name, task)), Some(verb)) = (self.task(), self.verb(index)) else { return };
+        // A share that changes late is corrected after the next `status`, so such an attempt holds nothing up.
+        if task.share.is_some() {
+            return;
+        }
         let state = &self.run.steps[index];
         let Some((token, region)) = state.attempt().map(|attempt| attempt.token).zip(state.region.clone())
         else {

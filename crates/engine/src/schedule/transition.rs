@@ -132,6 +132,7 @@ impl<'a> Transition<'a> {
             run: self.run,
             plans: self.plans,
             lost: self.lost,
+            contacts: self.contacts,
             agents: self.agents,
             locks: self.locks,
             resources: self.resources,

@@ -20,7 +20,14 @@ impl ServiceState {
     /// The sides that should serve. There are none while a person has paused or stopped the service.
     pub fn wanted_sides(&self) -> Vec<&str> {
         match self.managed() {
-            Some(managed) => Vec::from_iter(managed.writer.as_deref().filter(|_| managed.pause.is_none())),
+            Some(managed) if managed.pause.is_some() => Vec::new(),
+            Some(managed) => {
+                let shared = managed
+                    .sides
+                    .iter()
+                    .filter(|(_, side)| side.share.percent.is_some() && side.share.drained_by.is_none());
+                managed.writer.iter().chain(shared.map(|(region, _)| region)).map(String::as_str).collect()
+            }
             None => {
                 let is_wanted = |region: &&String| {
                     self.sides.get(*region).is_some_and(|side| {

@@ -4,11 +4,11 @@ use std::cmp::Reverse;
 
 use baton_lease::{Lease, MARGIN_MS, Progress};
 use baton_plan::duration::format;
-use baton_plan::managed::{Job, Managed};
+use baton_plan::managed::{Job, Managed, ManagedSide};
 
 use crate::agents::state::Agent;
 use crate::log::{Moment, MoveCause, Stamp};
-use crate::managed::{Acceptance, ManagedState, Role, Standing, Task};
+use crate::managed::{Acceptance, ManagedState, Role, Standing, Status, Task};
 use crate::services::leases::unprotected_address;
 use crate::services::moves::MoveState;
 use crate::services::standing::{Records, Regions};
@@ -64,10 +64,16 @@ impl ServiceState {
 impl Task {
     /// The state of its run as a move. The guard, and not the queue, waits for the services that it needs.
     pub(crate) fn as_move(&self, at: Moment, service: &str) -> Option<MoveState> {
-        (self.job == Job::Move).then(|| MoveState {
+        let (from, to) = match self.job {
+            Job::Move => (Some(&self.from), Some(&self.side)),
+            Job::Drain if !self.is_automatic => (Some(&self.side), None),
+            Job::Admit if !self.is_automatic => (None, Some(&self.side)),
+            _ => return None,
+        };
+        Some(MoveState {
             service: service.to_owned(),
-            from: Some(self.from.clone()),
-            to: Some(self.side.clone()),
+            from: from.cloned(),
+            to: to.cloned(),
             cause: MoveCause::Request(at.index),
             wait: None,
             is_overridden: true,
@@ -113,7 +119,7 @@ impl Services {
         self.by_name.get(name).is_some_and(|record| record.managed.is_some())
     }
 
-    /// Changes the record of a managed service. The sides that other features read follow its writer.
+    /// Changes the record of a managed service. The sides that other features read follow its writer, or its shares.
     pub(crate) fn change_managed(
         &mut self,
         at: Moment,
@@ -126,10 +132,14 @@ impl Services {
         let before = digest(managed);
         change(managed);
         record.generation += u64::from(digest(managed) != before);
-        let writer = managed.writer.clone();
-        for region in Vec::from_iter(record.sides.keys().cloned()) {
-            let unknown = Activity::Unknown(Doubt::Restored { was_active: None });
-            let activity = writer.as_ref().map_or(unknown, |writer| Activity::of(*writer == region));
+        let activity = |region: &String| {
+            let is_in = managed.sides.get(region).and_then(|side| side.share.is_in());
+            let is_active = is_in.or(managed.writer.as_ref().map(|writer| writer == region));
+            is_active.map_or(Activity::Unknown(Doubt::Restored { was_active: None }), Activity::of)
+        };
+        for (region, activity) in
+            Vec::from_iter(record.sides.keys().map(|region| (region.clone(), activity(region))))
+        {
             if record.sides[&region].activity != activity {
                 record.change(at, &region, by, |side| {
                     side.activate(at);
@@ -147,7 +157,9 @@ impl Services {
         let only = standing
             .next()
             .filter(|(_, side)| !is_new && side.activity == Activity::Active && standing.next().is_none());
-        let writer = only.filter(|_| record.managed.is_none()).map(|(region, _)| region.clone());
+        let writer = only
+            .filter(|_| record.managed.is_none() && !file.is_active_active())
+            .map(|(region, _)| region.clone());
         (record.outage, record.managed) = (None, record.managed.take().or(Some(Box::default())));
         record.sides.values_mut().for_each(|side| (side.isolated_by, side.is_isolated) = (None, false));
         let diverged = record.sides.iter_mut().filter_map(|(region, side)| {
@@ -174,7 +186,8 @@ fn digest(record: &ManagedState) -> impl PartialEq + use<> {
             .as_ref()
             .filter(|_| side.failure.is_none())
             .map(|status| (status.role, status.follows, status.commits, status.awaits.clone()));
-        (answer, side.is_current(), side.standing, side.is_whole, side.may_discard)
+        let share = (side.share.percent, side.share.drained_by.is_some(), side.share.is_sick);
+        (answer, side.is_current(), side.standing, side.is_whole, side.may_discard, share)
     });
     (
         record.writer.clone(),
@@ -207,6 +220,47 @@ impl<'a> ManagedService<'a> {
             && !self.is_declared_lost(region)
     }
 
+    /// The side whose agent answers `status` for a side.
+    pub fn asked_side(&self, region: &str) -> Option<&'a ManagedSide> {
+        match self.agent(region).is_some_and(|agent| agent.live) {
+            true => self.file.side(region),
+            false => self.runner(region).filter(|_| self.file.is_active_active()),
+        }
+    }
+
+    /// The side whose agent changes the share of a side. Another one is preferred, because that side may have just died.
+    pub fn runner(&self, region: &str) -> Option<&'a ManagedSide> {
+        self.file.sides.iter().filter(|side| self.has_agent(&side.region)).max_by_key(|side| {
+            let record = self.record.sides.get(&side.region);
+            record.map(|own| (own.failure.is_none(), side.region != region, own.answered_ms))
+        })
+    }
+
+    /// The last answer of a side's `status`, also from before a change, unless the next one has failed or is overdue.
+    pub fn last_status(&self, region: &str) -> Option<&'a Status> {
+        let side = self.record.sides.get(region).filter(|side| side.failure.is_none())?;
+        side.status
+            .as_ref()
+            .filter(|_| self.now.time_ms <= side.answered_ms + self.file.interval_ms + OVERDUE_MS)
+    }
+
+    /// Whether a side of an active-active service should get traffic, and does so at every balancer that answers.
+    pub fn takes_traffic(&self, region: &str) -> bool {
+        let status = self.last_status(region).filter(|status| status.role == Role::Primary);
+        status.and_then(|status| status.traffic.as_ref()).is_some_and(|traffic| !traffic.shares.contains(&0))
+            && self.record.sides[region].share.is_in() == Some(true)
+    }
+
+    /// Whether a side that takes traffic would be left without these regions.
+    pub fn keeps_traffic(&self, is_left: impl Fn(&str) -> bool) -> bool {
+        self.record.sides.keys().any(|region| !is_left(region) && self.takes_traffic(region))
+    }
+
+    /// Whether the region of a side is silent, or a person has declared it lost.
+    pub fn is_gone(&self, region: &str) -> bool {
+        self.regions.is_silent(region) || self.is_declared_lost(region)
+    }
+
     /// The lease, and the place of a side in it.
     pub fn lease_of(&self, region: &str) -> Option<(&'a Lease, baton_lease::Side)> {
         self.lease.and_then(|lease| Some((lease, lease.side_in(region)?)))
@@ -235,7 +289,7 @@ impl<'a> ManagedService<'a> {
     pub fn role(&self, region: &str) -> Option<Role> {
         let side = self.record.sides.get(region).filter(|side| side.is_current())?;
         if self.now.time_ms > side.answered_ms + self.file.interval_ms + OVERDUE_MS
-            || !self.agent(region)?.live
+            || self.asked_side(region).is_none()
         {
             return None;
         }

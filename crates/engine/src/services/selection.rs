@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use baton_plan::service::Service;
 
-use crate::log::{Mode, MoveRequest, MoveResult, ServiceMove};
+use crate::log::{Mode, MoveRequest, MoveResult, RunStatus, ServiceMove};
 use crate::services::standing::{Records, Serves};
-use crate::services::state::{Activity, ServiceState};
+use crate::services::state::{Activity, ServiceState, Side};
 
 /// The region that a move leaves, and the one that it enters.
 type Leg<'a> = (Option<&'a String>, Option<&'a String>);
@@ -49,16 +49,26 @@ impl<'a> Selection<'a> {
         self.record.sides.get(region)?.history.unfinished_stop.as_ref()
     }
 
+    /// A move that has ended between its stop and its activation, and the region that it has stopped.
+    fn interrupted_move(&self) -> Option<(&'a String, &'a String)> {
+        let newest = self.records.services.newest_move(&self.service.about.name)?;
+        let is_interrupted = matches!(newest.end, Some((RunStatus::Canceled | RunStatus::Failed, _)))
+            && !self.record.sides.values().any(Side::may_be_active)
+            && self.records.rules.manages_services();
+        newest
+            .from
+            .as_ref()
+            .filter(|from| is_interrupted && !self.records.regions.is_gone(from))
+            .map(|from| (&newest.run, from))
+    }
+
     fn is_active(&self, region: &str) -> bool {
         self.records.active(&self.service.about.name).any(|active| active == region)
     }
 
     /// The moves in their order, or the reason why there are none.
     pub(crate) fn moves(&self, wanted: &'a MoveRequest) -> Result<Vec<ServiceMove>, String> {
-        let Service { regions, about, .. } = self.service;
-        if let Some(region) = wanted.from.iter().chain(&wanted.to).find(|region| !regions.contains(region)) {
-            return Err(format!("it has no region {region}; its regions are {}", regions.join(", ")));
-        }
+        let about = &self.service.about;
         let legs = self.legs(wanted)?;
         if !legs.is_empty() {
             return legs.into_iter().map(|leg| self.describe(leg, wanted.mode)).collect();
@@ -79,6 +89,11 @@ impl<'a> Selection<'a> {
         let serving = Vec::from_iter(self.records.serving(&about.name));
         let home = self.service.active.iter().filter(|_| wanted.is_home);
         if serving.is_empty() || home.chain(&wanted.to).any(|region| !serving.contains(&region.as_str())) {
+            if let Some((run, region)) = self.interrupted_move() {
+                return Err(format!(
+                    "{run} has stopped it in {region}, and did not finish; start it there again with `baton run undo {run}`"
+                ));
+            }
             return Err(format!(
                 "it needs no move, but is not known to serve there; see `baton service show {}`",
                 about.name
@@ -104,6 +119,17 @@ impl<'a> Selection<'a> {
         };
         let mut entered =
             Vec::from_iter(regions.iter().filter(|region| is_wanted(region) && !is_there(region)));
+        // A silent region does not keep the others from coming home. No region leaves until all of them are back.
+        let is_away = |region: &&String| self.records.regions.is_gone(region);
+        if wanted.is_home
+            && !self.has_successor
+            && self.records.rules.manages_services()
+            && entered.iter().any(is_away)
+            && !entered.iter().all(is_away)
+        {
+            entered.retain(|region| !is_away(region));
+            return Ok(entered.into_iter().map(|to| (None, Some(to))).collect());
+        }
         let has_room = self.service.at_most.is_none_or(|most| self.record.last_active.len() < most as usize);
         let replaces =
             self.has_successor && !entered.is_empty() && !(has_room && self.service.join_plan.is_some());

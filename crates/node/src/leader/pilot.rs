@@ -1,6 +1,6 @@
 //! Asks the sides of managed services for their `status`, and proposes what the pilot decides.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -26,6 +26,8 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 /// A service and one of its sides, or the service alone for its orders. Each has at most one task at a time.
 type Subject = (String, Option<String>);
+/// Reads the outputs of `status`.
+type Reader = fn(&BTreeMap<String, String>) -> Result<Status, String>;
 
 /// Steers all managed services while this coordinator leads.
 pub(super) async fn follow(term: &Arc<LeaderTerm>) {
@@ -106,10 +108,10 @@ async fn steer(term: &LeaderTerm, service: &str, generation: u64, orders: Vec<Or
 /// `None` if the agent has not answered. The pilot notices that by the age of the last answer.
 async fn record_status(term: &LeaderTerm, service: &str, region: String) -> Option<()> {
     let asked = term.clock.now();
-    let (agent, query, has_data) = term.cluster.read(|state| status_query(state, service, &region, asked))?;
+    let (agent, query, read) = term.cluster.read(|state| status_query(state, service, &region, asked))?;
     let answer = term.questions.query(Lane::Service, &agent, &query).await.ok()?;
     let answer = match answer.exit_code {
-        _ if answer.succeeded => Status::parse(&answer.outputs, has_data),
+        _ if answer.succeeded => read(&answer.outputs),
         Some(code) => Err(format!("it exited with code {code}: {}", answer.message)),
         None => Err(answer.message),
     };
@@ -117,12 +119,18 @@ async fn record_status(term: &LeaderTerm, service: &str, region: String) -> Opti
     term.proposer.propose(command).await.ok().map(drop)
 }
 
-fn status_query(state: &State, name: &str, region: &str, now: Stamp) -> Option<(String, Query, bool)> {
+fn status_query(state: &State, name: &str, region: &str, now: Stamp) -> Option<(String, Query, Reader)> {
     let service = state.managed(name, now)?;
     let (side, status) = (service.file.side(region)?, &service.file.status);
     let params = service.file.values(side, service.writer());
     let query = Query::new(&status.command, Purpose::Perform, status.timeout_ms, |text| {
         text.render(&ParamScope(&params))
     });
-    Some((side.agent.clone(), query.ok()?.with_params(params).with_region(region), service.file.has_data()))
+    let read: Reader = match service.file {
+        file if file.is_active_active() => Status::parse_traffic,
+        file if file.has_data() => |outputs| Status::parse(outputs, true),
+        _ => |outputs| Status::parse(outputs, false),
+    };
+    let asked = service.asked_side(region)?;
+    Some((asked.agent.clone(), query.ok()?.with_params(params).with_region(&asked.region), read))
 }

@@ -61,6 +61,12 @@ pub(crate) static COMMANDS: Object = Object {
             "It lets commits wait for any one of `$BATON_COPIES` if `$BATON_COMMITS` is synchronous, and go on if it is alone. `synchronous: true` needs it.",
         ),
         key("route", ACTION, "It points DNS or a pooler at the primary. It is repeated until it succeeds."),
+        key(
+            "drain",
+            ACTION,
+            "It takes `$BATON_SIDE` out of the traffic. With it and `admit`, all sides serve, and `status` has the output `share`.",
+        ),
+        key("admit", ACTION, "It gives `$BATON_SIDE` `$BATON_SHARE` percent of its usual traffic."),
     ],
 };
 

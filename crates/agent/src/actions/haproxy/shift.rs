@@ -31,7 +31,7 @@ pub fn shift_haproxy(arguments: &[String]) -> ExitCode {
     }
 }
 
-fn split_list(list: &str) -> impl Iterator<Item = &str> {
+pub(super) fn split_list(list: &str) -> impl Iterator<Item = &str> {
     list.split([',', ' ']).filter(|item| !item.is_empty())
 }
 
@@ -157,7 +157,7 @@ impl<'a> Shift<'a> {
     }
 }
 
-fn read_servers(balancer: Socket<'_>, stage: Stage<'_>) -> Result<Vec<Server>, String> {
+pub(super) fn read_servers(balancer: Socket<'_>, stage: Stage<'_>) -> Result<Vec<Server>, String> {
     let ask = |command: String| balancer.send(&command).ok().filter(|answer| !answer.trim().is_empty());
     let servers = ask(format!("show servers state {}", stage.backend))
         .and_then(|states| stage.parse(&states, &ask(format!("show stat {} 4 -1", stage.backend))?));
@@ -169,7 +169,11 @@ fn change(balancer: Socket<'_>, stage: Stage<'_>) -> Result<(), String> {
     send_commands(balancer, &commands.map_err(|why| format!("{}: {why}", balancer.address))?, stage)
 }
 
-fn send_commands(balancer: Socket<'_>, commands: &[String], stage: Stage<'_>) -> Result<(), String> {
+pub(super) fn send_commands(
+    balancer: Socket<'_>,
+    commands: &[String],
+    stage: Stage<'_>,
+) -> Result<(), String> {
     // A line must fit into HAProxy's buffer.
     let answers =
         commands.chunks(20).map(|line| balancer.send(&line.join(";")).map_err(|failure| failure.reason));

@@ -39,6 +39,8 @@ pub(super) struct Server {
     pub(super) state: State,
     pub(super) sessions: u64,
     pub(super) requests: u64,
+    /// Failed connections and answers, and those with a status of 500 or more.
+    pub(super) errors: u64,
 }
 
 impl Stage<'_> {
@@ -62,6 +64,10 @@ impl Stage<'_> {
                 state,
                 sessions: number("scur")?,
                 requests: number("stot")?,
+                errors: ["econ", "eresp", "hrsp_5xx"]
+                    .into_iter()
+                    .filter_map(number)
+                    .fold(0, u64::saturating_add),
             })
         };
         parse_servers(states).map(server).collect()
@@ -109,9 +115,7 @@ impl Stage<'_> {
                 Direction::Undo | Direction::Ready => Ok(Vec::new()),
             };
         }
-        // Small weights have no percentages, so all of them are multiplied between 0 and 100.
-        let most = servers.iter().map(|one| one.state.full_weight).fold(least, u32::max);
-        let factor = if least < 10 { (100 / least).min(MAX_WEIGHT / most) } else { 1 };
+        let factor = scale(servers, least);
         let times = if (1..100).contains(&to) { factor } else { 1 };
         let leaving = own.iter().filter(|_| to == 0).filter_map(|one| self.take_out(one));
         let scaled = others.iter().filter(|one| factor > 1 && one.state.weight > 0);
@@ -138,7 +142,7 @@ impl Stage<'_> {
         commands
     }
 
-    fn set_weight(&self, server: &Server, weight: u32) -> String {
+    pub(super) fn set_weight(&self, server: &Server, weight: u32) -> String {
         format!("set weight {}/{} {weight}", self.backend, server.name)
     }
 
@@ -151,7 +155,7 @@ impl Stage<'_> {
         Some(format!("set server {}/{} state {state}", self.backend, server.name))
     }
 
-    fn bring_in(&self, server: &Server) -> String {
+    pub(super) fn bring_in(&self, server: &Server) -> String {
         let set = format!("set server {}/{}", self.backend, server.name);
         // After maintenance, HAProxy would take a server for healthy until its next check.
         if !self.regions.is_empty() && server.state.is_checked && self.direction == Direction::Do {
@@ -161,8 +165,14 @@ impl Stage<'_> {
     }
 }
 
+/// Small weights have no percentages, so all of them are multiplied by this while a share is between 0 and 100.
+pub(super) fn scale(servers: &[Server], least: u32) -> u32 {
+    let most = servers.iter().map(|one| one.state.full_weight).fold(least, u32::max);
+    if least < 10 { (100 / least).min(MAX_WEIGHT / most) } else { 1 }
+}
+
 /// The longest region that is a word of the name. `each_server` in the catalogue's `prelude.sh` has the same rule.
-fn find_region<'a>(name: &str, regions: &[&'a str]) -> Option<&'a str> {
+pub(super) fn find_region<'a>(name: &str, regions: &[&'a str]) -> Option<&'a str> {
     let name = name.to_ascii_lowercase();
     let is_word = |region: &&str| {
         let is_numbered = region.ends_with(|c: char| c.is_ascii_digit());

@@ -119,6 +119,11 @@ impl State {
                 "the primary of `{name}` is in {writer}, so that side cannot be removed; move the service first"
             ));
         }
+        if new.managed.as_ref().is_some_and(|new| new.is_active_active() != service.file.is_active_active()) {
+            return refuse(format!(
+                "a service cannot gain or lose `drain`; delete it with `baton service delete {name}`, and apply the file again"
+            ));
+        }
         let address = |file: &Managed| {
             let side = file.side(service.writer()?)?;
             Some(["host", "port"].map(|key| side.values.get(key).cloned()))

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use baton_lease::Lease;
 use baton_plan::automation::{Kind, NotificationEvent};
-use baton_plan::managed::{COMMITS, COPIES, DISCARD, FROM, Job, TO};
+use baton_plan::managed::{COMMITS, COPIES, DISCARD, FROM, Job, SHARE, TO};
 use baton_plan::service::ServiceDefault;
 
 use crate::apply::start::Start;
@@ -31,6 +31,12 @@ impl State {
             )
         };
         self.records().managed(name).ok_or_else(|| Rejection::Refused(why()))
+    }
+
+    /// The plan whose operators steer a managed service, and whose followers get its pages.
+    pub fn move_plan_of(&self, name: &str) -> String {
+        let own = self.service(name).and_then(|(service, _)| service.move_plan.clone());
+        own.unwrap_or_else(|| Job::Move.plan(name))
     }
 
     /// Whether a run is in the state, and is neither being canceled nor failing.
@@ -121,6 +127,14 @@ impl State {
                 let task = Task { is_automatic: true, copies: copies.iter().cloned().collect(), ..task };
                 self.start_task(at, &Request::new("", SYSTEM_OPERATOR), name, task, Mode::Ungraceful, salt)?;
             }
+            Order::Share(region, percent) if !is_stopped => {
+                self.change_share(at, None, (name, region), *percent, salt)?;
+            }
+            Order::Judge(region, is_sick) => self.services.change_managed(at, name, None, |record| {
+                if let Some(side) = record.sides.get_mut(region) {
+                    (side.share.is_sick, side.share.judged_ms) = (*is_sick, at.stamp.time_ms);
+                }
+            }),
             _ => return Err(Rejection::Refused(format!("service `{name}` does not allow {order:?} now"))),
         }
         Ok(())
@@ -131,7 +145,7 @@ impl State {
         if let Some(Question { text, next }) = report.page.clone() {
             let message =
                 NotificationMessage::of(NotificationEvent::NeedsPerson, &format!("{name}/{}", at.index));
-            let plan = Job::Move.plan(name);
+            let plan = self.move_plan_of(name);
             self.notify_selected(at, &NotificationMessage { reason: text, next, ..message }, |one| {
                 one.concerns(name) || one.concerns(&plan)
             });
@@ -149,17 +163,7 @@ impl State {
             .managed(name)
             .map_or(from, |service| service.record.writer.clone())
             .ok_or_else(unknown)?;
-        let began_ms = at.stamp.time_ms;
-        Ok(Task {
-            job,
-            from,
-            side: side.to_owned(),
-            began_ms,
-            is_automatic: false,
-            acceptance: None,
-            loss_ms: None,
-            copies: Vec::new(),
-        })
+        Ok(Task::new(job, &from, side, at.stamp.time_ms))
     }
 
     /// Starts the run of a task, and returns its id. A move replaces an earlier one.
@@ -175,7 +179,8 @@ impl State {
         let record = self.service(name).and_then(|(_, record)| record.managed());
         let side = record.and_then(|record| record.sides.get(&task.side));
         let mut params = BTreeMap::from([(FROM, task.from.as_str()), (TO, task.side.as_str())]);
-        let copies = task.copies.join(",");
+        let (copies, share) = (task.copies.join(","), task.share.map(|percent| percent.to_string()));
+        params.extend(share.as_deref().map(|share| (SHARE, share)));
         match task.job {
             Job::Follow => params.extend([(
                 DISCARD,

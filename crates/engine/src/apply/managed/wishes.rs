@@ -67,15 +67,6 @@ impl State {
         wanted: &MoveRequest,
         site: &str,
     ) -> Result<ServiceMove, String> {
-        let mut regions = service.file.sides.iter().map(|side| &side.region);
-        if let Some(region) =
-            wanted.from.iter().chain(&wanted.to).find(|region| service.file.side(region).is_none())
-        {
-            return Err(format!(
-                "it has no region {region}; its regions are {}",
-                Vec::from_iter(regions.cloned()).join(", ")
-            ));
-        }
         let is_left = |region: &str| is_in_site(site, region);
         let beside = service.file.beside.as_ref().and_then(|other| {
             let moves_too = wanted.services.is_empty() || wanted.services.contains(other);
@@ -98,7 +89,7 @@ impl State {
             }
             (None, Some((_, goal))) if !is_left(goal) => Some(goal),
             _ if wanted.from.is_some() => self.records().destination(service.name, is_left),
-            _ => regions.next().map(String::as_str),
+            _ => service.file.sides.first().map(|side| side.region.as_str()),
         };
         let to = to.ok_or("it has no other side that may take over")?;
         // It follows the other service, so it can only be asked to go where that is going.
@@ -168,7 +159,12 @@ impl State {
         let (service, now_ms) = (self.require_managed(name)?, at.stamp.time_ms);
         let is_seen =
             if service.lease.is_some() { service.has_keeper(region) } else { service.has_agent(region) };
-        if is_active && service.writer().is_some_and(|writer| writer != region) {
+        if service.file.is_active_active() {
+            let flag = if is_active { "--to" } else { "--from" };
+            return Err(Rejection::Refused(format!(
+                "Baton sets the traffic of {name} itself; run `baton service move {name} {flag} {region}`"
+            )));
+        } else if is_active && service.writer().is_some_and(|writer| writer != region) {
             return Err(Rejection::Refused(format!(
                 "Baton manages {name}, and its primary is another side; move it with `baton service move {name} --to {region}`"
             )));

@@ -138,7 +138,10 @@ impl Transition<'_> {
     /// Skips or fails a step that can only run in a region that is lost. True if it did.
     pub(crate) fn end_in_lost_region(&mut self, index: StepIndex, region: &str) -> bool {
         let step = self.step(index);
-        if step.elsewhere || sabotage::planted(Bug::AnyRegion) {
+        if step.elsewhere
+            || self.available().stops_returned_side(index, region)
+            || sabotage::planted(Bug::AnyRegion)
+        {
             return false;
         }
         let Some(lost) = self.lost.get(region) else { return false };

@@ -6,12 +6,14 @@ use baton_plan::automation::Kind;
 use baton_plan::managed::Job;
 use baton_plan::params::{is_region, site_regions};
 
+use crate::apply::managed::shares::select_shares;
 use crate::apply::services::start::{FROM, TO};
 use crate::apply::start::Start;
 use crate::log::{
     Answer, Event, Mode, Moment, MoveCause, MoveRequest, MoveResult, Rejection, Reply, Request, RunStatus,
     ServiceMove, decided,
 };
+use crate::managed::FULL_SHARE;
 use crate::plans::kind::PlanKind;
 use crate::run::intent::changed_services;
 use crate::run::state::Run;
@@ -185,14 +187,24 @@ impl State {
                 has_left.filter(|one| wanted.from.is_some() && one.from == wanted.from),
             ));
         }
-        match other.first() {
-            Some((run, _)) => Err(format!(
-                "{run} moves it in another direction; wait for its end, or run `baton run cancel {run}`"
-            )),
-            None => match records.managed(name) {
-                Some(managed) => Ok(vec![self.select_managed_move(&managed, wanted, site)?]),
-                None => selection.moves(wanted),
-            },
+        let managed = records.managed(name);
+        let is_active_active = managed.as_ref().is_some_and(|managed| managed.file.is_active_active());
+        if let Some((run, _)) = other.first().filter(|_| !is_active_active) {
+            // The pilot starts a managed service again by itself.
+            let undo = if managed.is_none() && self.rules().manages_services() { " --undo" } else { "" };
+            return Err(format!(
+                "{run} moves it in another direction; wait for its end, or run `baton run cancel {run}{undo}`"
+            ));
+        }
+        if let Some(region) =
+            wanted.from.iter().chain(&wanted.to).find(|region| !service.regions.contains(region))
+        {
+            return Err(format!("it has no region {region}; its regions are {}", service.regions.join(", ")));
+        }
+        match managed {
+            Some(managed) if is_active_active => select_shares(&managed, wanted, site),
+            Some(managed) => Ok(vec![self.select_managed_move(&managed, wanted, site)?]),
+            None => selection.moves(wanted),
         }
     }
 
@@ -301,17 +313,16 @@ impl State {
         salt: &str,
     ) -> Result<String, Rejection> {
         let ServiceMove { service, plan, from, to, mode, .. } = one;
-        if let Some(to) =
-            to.as_ref().filter(|_| self.service(service).is_some_and(|(file, _)| file.managed.is_some()))
-        {
-            return self.start_task(
-                at,
-                request,
-                service,
-                self.new_task(at, service, Job::Move, to)?,
-                *mode,
-                salt,
-            );
+        match (self.records().managed(service).map(|managed| managed.file.is_active_active()), from, to) {
+            (Some(true), Some(region), _) | (Some(true), _, Some(region)) => {
+                let percent = if from.is_some() { 0 } else { FULL_SHARE };
+                return self.change_share(at, Some((request, *mode)), (service, region), percent, salt);
+            }
+            (Some(false), _, Some(to)) => {
+                let task = self.new_task(at, service, Job::Move, to)?;
+                return self.start_task(at, request, service, task, *mode, salt);
+            }
+            _ => {}
         }
         let declared = &self.require_plan(plan)?.plan.params;
         let given = [(FROM, from), (TO, to)]

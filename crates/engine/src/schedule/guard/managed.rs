@@ -89,6 +89,8 @@ impl Judge<'_> {
         let (service, Task { job, from, side, .. }) = (&self.service, self.task);
         if verb == Verb::Verify {
             return Err(self.verify());
+        } else if self.task.share.is_some() {
+            return self.require_idle(from);
         }
         require(service.writer() == Some(from), || {
             refuse(format!("{from} is no longer known to be the primary"))

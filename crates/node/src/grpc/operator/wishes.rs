@@ -7,7 +7,6 @@ use baton_engine::managed::Wish;
 use baton_engine::{Answer, Command, State};
 use baton_identity::accept::Caller;
 use baton_lease::Grant;
-use baton_plan::managed::Job;
 use baton_plan::since;
 use baton_storage::log::random_id;
 use tokio::time::{Instant, sleep};
@@ -44,7 +43,7 @@ impl OperatorService {
                 ));
             }
         };
-        self.require_role(caller, "operator", Some(&Job::Move.plan(&name)))?;
+        self.require_role(caller, "operator", Some(&self.cluster.read(|state| state.move_plan_of(&name))))?;
         let salt = random_id().map_err(|error| Status::internal(error.to_string()))?;
         let (request, is_pause) = (without_roles(request_id, operator), wish == Wish::Pause);
         let (revision, answer) =

@@ -22,7 +22,7 @@ pub(crate) struct ServiceLoss {
     service: String,
     region: Option<String>,
     pub(crate) recovery: Option<Survey>,
-    /// What could stop it, if it needs no recovery because its primary is elsewhere.
+    /// What could stop it, if it needs no recovery because its primary is elsewhere or all sides serve.
     risks: Option<Vec<Problem>>,
 }
 
@@ -36,6 +36,10 @@ pub(crate) fn service_losses(state: &State, name: &str, site: Option<&str>) -> V
     let losses =
         recoveries.into_iter().filter(|(region, _)| site.is_none_or(|site| is_in_site(site, region)));
     let losses = losses.map(|(region, recovery)| {
+        let lost = site.unwrap_or(&region);
+        if let Some(risks) = baton_pilot::risks_of_draining(state, name, lost, state.stamp_at(wall_ms())) {
+            return ServiceLoss { risks: Some(risks), ..loss(Some(lost.to_owned()), None) };
+        }
         let recovery = site.map_or(recovery, |site| state.recovery_within(name, &region, site));
         loss(
             Some(site.map_or(region, str::to_owned)),

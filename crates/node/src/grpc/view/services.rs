@@ -50,6 +50,7 @@ pub(crate) fn service(state: &State, name: &str) -> Option<api::ServiceView> {
 fn side(service: &ManagedService<'_>, side: &ManagedSide) -> api::ManagedSideView {
     let region = side.region.as_str();
     let status = service.record.sides.get(region).and_then(|side| side.status.as_ref());
+    let share = service.record.sides.get(region).map(|side| &side.share);
     // After a restore, only the keepers know the permit.
     let lease = service.lease_of(region).filter(|(lease, _)| lease.permit().is_none());
     let keeper = lease.and_then(|(lease, side)| lease.seen().keepers[side].as_ref());
@@ -67,6 +68,9 @@ fn side(service: &ManagedService<'_>, side: &ManagedSide) -> api::ManagedSideVie
             .has_data()
             .then(|| keeper.map_or(service.is_open(region), |keeper| keeper.is_open)),
         loss_ms: service.loss_ms(region).filter(|_| service.writer() != Some(region)),
+        share: share.and_then(|share| share.percent).map(u32::from),
+        drained_by: share.and_then(|share| share.drained_by.clone()).unwrap_or_default(),
+        sick: share.is_some_and(|share| share.is_sick),
     }
 }
 

@@ -50,9 +50,15 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>) -> Option<Service> {
     needs.extend(beside.clone().filter(|beside| !needs.contains(beside)));
 
     let driver = optional(fields.get("uses").map(Driver::find))?;
-    let has_data = driver.is_some()
-        || fields.get("commands").is_some_and(|commands| commands.node.child_node("promote").is_some());
+    let has_verb = |verb: &str| {
+        driver.as_ref().is_some_and(|driver| driver.command(verb, |_| true).is_some())
+            || fields.get("commands").is_some_and(|commands| commands.node.child_node(verb).is_some())
+    };
+    let (has_data, is_active_active) = (has_verb("promote"), has_verb("drain") || has_verb("admit"));
     let sides = sides::read(&fields, driver.as_ref(), has_data)?;
+    if is_active_active {
+        check_active_active(&fields, &sides);
+    }
     let verbs = Verbs::read(&fields, driver.as_ref(), &sides)?;
     let (lease_ms, rpo_ms) = protection(&fields, &sides, has_data, interval_ms?)?.unzip();
 
@@ -68,20 +74,37 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>) -> Option<Service> {
     };
     let regions = Vec::from_iter(managed.sides.iter().map(|side| side.region.clone()));
     Some(Service {
-        move_plan: Some(Job::Move.plan(&about.name)),
+        move_plan: Some(if is_active_active { Job::Drain } else { Job::Move }.plan(&about.name)),
+        join_plan: is_active_active.then(|| Job::Admit.plan(&about.name)),
         about,
-        active: BTreeSet::from_iter(regions.first().cloned()),
+        active: BTreeSet::from_iter(
+            regions.iter().take(if is_active_active { usize::MAX } else { 1 }).cloned(),
+        ),
         regions,
-        at_most: Some(1),
-        at_least: None,
+        at_most: (!is_active_active).then_some(1),
+        at_least: is_active_active.then_some(1),
         data: Vec::new(),
         check: None,
         lease_ms,
-        join_plan: None,
         needs,
         managed: Some(Box::new(managed)),
         canary: None,
     })
+}
+
+fn check_active_active(fields: &Fields<'_>, sides: &[ManagedSide]) {
+    if let Some(field) = fields.get("beside") {
+        field.report_at_key(
+            "an active-active service cannot be `beside` another",
+            "write `needs: [NAME]` instead",
+        );
+    }
+    let Some(field) = fields.get("sides") else { return };
+    if sides.len() < 2 {
+        field.report_at_key("an active-active service has at least two sides", "add a side");
+    } else if sides.iter().any(|side| !side.may_take_over) {
+        field.report_at_key("all sides of an active-active service serve", "remove `failover: never`");
+    }
 }
 
 fn interval(field: Field<'_>) -> Option<u64> {

@@ -7,10 +7,11 @@ use crate::check::values::read_keyword;
 use crate::document::{self, Node};
 use crate::plan::Param;
 
-const DRIVERS: [(&str, &str); 3] = [
+const DRIVERS: [(&str, &str); 4] = [
     ("postgres", include_str!(concat!(env!("OUT_DIR"), "/drivers/postgres.yaml"))),
     ("redis", include_str!(concat!(env!("OUT_DIR"), "/drivers/redis.yaml"))),
     ("mysql", include_str!(concat!(env!("OUT_DIR"), "/drivers/mysql.yaml"))),
+    ("haproxy", include_str!(concat!(env!("OUT_DIR"), "/drivers/haproxy.yaml"))),
 ];
 
 pub(super) struct Driver {

@@ -3,7 +3,9 @@
 use super::verbs::{Verbs, as_probe, with_variables};
 use crate::automation::About;
 use crate::check::step_template;
-use crate::managed::{COMMITS, COPIES, DISCARD, FROM, Job, ManagedSide, SIDES, TO, Verb, list_regions};
+use crate::managed::{
+    COMMITS, COPIES, DISCARD, FROM, Job, ManagedSide, SHARE, SIDES, TO, Verb, list_regions,
+};
 use crate::plan::step::substitute_params;
 use crate::plan::{
     Action, AgentChoice, Binding, Param, ParamKind, Plan, Probe, Setting, Step, Uses, Variant, Work,
@@ -27,15 +29,18 @@ pub(super) fn generate(
     use Verb::*;
     let of_move: &[Verb] = match lease_ms {
         Some(_) => &[Start, Check, Prepare, Rehearse, Stop, Fence, Promote, Verify],
+        None if verbs.get("start", "", &[]).is_none() => &[],
         None => &[Start, Verify],
     };
-    let jobs: [(Job, &[Verb], &str); 6] = [
+    let jobs: [(Job, &[Verb], &str); 8] = [
         (Job::Move, of_move, "Make a side the primary."),
         (Job::Start, &[Start], "Start a server in its stored role."),
         (Job::Stop, &[Stop], "Stop a server that is not the primary."),
         (Job::Follow, &[Follow], "Make a side a copy of the primary."),
         (Job::Route, &[Route], "Point clients at the primary."),
         (Job::Synchronize, &[Synchronize], "Let commits wait for a copy, or go on without one."),
+        (Job::Drain, &[Drain], "Take a side out of the traffic."),
+        (Job::Admit, &[Admit], "Give a side a share of its traffic."),
     ];
     let generator = Generator { about, sides, verbs, lease_ms };
     jobs.into_iter().filter_map(|(job, steps, description)| generator.plan(job, steps, description)).collect()
@@ -93,6 +98,7 @@ impl Generator<'_> {
             }));
         match job {
             Job::Follow => params.push(Param::new(DISCARD, ParamKind::String)),
+            Job::Drain | Job::Admit => params.push(Param::new(SHARE, ParamKind::String)),
             Job::Synchronize => {
                 params.extend([COMMITS, COPIES].map(|name| Param::new(name, ParamKind::String)))
             }
@@ -190,9 +196,11 @@ impl Generator<'_> {
     fn agent_step(&self, template: StepTemplate, verb: Verb, place: &str) -> Step {
         let step = step_template::as_plan(&template).steps.swap_remove(0);
         let nothing = Work { action: Action::Noop, ..step.work.clone() };
+        // A side that is drained may be dead.
+        let runner = if matches!(verb, Verb::Drain | Verb::Admit) { FROM } else { place };
         Step {
-            region: Some(param(place)),
-            agents: Since(Some(Box::new(AgentChoice::Name(self.value("agent", place))))),
+            region: Some(param(runner)),
+            agents: Since(Some(Box::new(AgentChoice::Name(self.value("agent", runner))))),
             elsewhere: false,
             with: self.bindings(&template, verb, place),
             uses: Some(Uses { name: format!("{}:{}", self.about.name, template.name), version: 0 }),
@@ -211,7 +219,7 @@ impl Generator<'_> {
             let value = match name.split_once('-') {
                 Some(("primary", own @ ("host" | "port"))) => self.value(own, primary),
                 Some(("standby", own @ ("host" | "port"))) => self.value(own, standby),
-                _ if [DISCARD, COMMITS, COPIES].contains(&name.as_str()) => param(name),
+                _ if [DISCARD, COMMITS, COPIES, SHARE].contains(&name.as_str()) => param(name),
                 _ => self.value(name, place),
             };
             Binding { name: name.clone(), kind: *kind, value }

@@ -10,7 +10,7 @@ use crate::check::fields::Fields;
 use crate::check::values::{invalid_name, is_name, read_flag, read_integer, read_keyword, read_scalar};
 use crate::fault::shortened;
 use crate::keys::SIDE;
-use crate::managed::{COMMITS, COPIES, DISCARD, ManagedSide, SIDES};
+use crate::managed::{COMMITS, COPIES, DISCARD, MAX_ERRORS, ManagedSide, SHARE, SIDES};
 use crate::nearest::suggestion;
 use crate::plan::ParamKind;
 use crate::stored::NEWEST;
@@ -18,7 +18,7 @@ use crate::stored::NEWEST;
 type Values = BTreeMap<String, String>;
 
 /// The names of the values that Baton gives to each verb.
-pub(super) const GIVEN: [&str; 10] = [
+pub(super) const GIVEN: [&str; 11] = [
     "region",
     "host",
     "primary-host",
@@ -29,6 +29,7 @@ pub(super) const GIVEN: [&str; 10] = [
     COMMITS,
     COPIES,
     SIDES,
+    SHARE,
 ];
 const MAX_SIDES: usize = 7;
 /// Parameters and replication slots are named after regions.
@@ -123,7 +124,14 @@ fn side(field: Field<'_>, shared: &Values, driver: Option<&Driver>, has_data: bo
         }
         values.insert("host".to_owned(), host);
     }
-    if has_data && !fields.has("host") {
+    let mut params = driver.iter().flat_map(|driver| &driver.params);
+    if let Some(param) = params
+        .find(|param| values.get(&param.name).is_none_or(|value| value.is_empty() && param.default.is_none()))
+    {
+        let help =
+            format!("add it to `with` of the service. {}", param.description.as_deref().unwrap_or_default());
+        return field.refuse(format!("the driver needs the value `{}`", param.name), help);
+    } else if has_data && !fields.has("host") {
         return field
             .refuse("the side has no `host`", "add `host`: the address at which the other sides reach it");
     } else if has_data && !values.contains_key("port") {
@@ -171,6 +179,7 @@ fn value(name: &str, entry: Field<'_>, driver: Option<&Driver>) -> Option<String
     }
     let value = match param.map(|param| param.kind) {
         _ if name == "port" => read_integer(entry, 1, u16::MAX.into())?.to_string(),
+        _ if name == MAX_ERRORS => read_integer(entry, 0, 100)?.to_string(),
         kind if name == "synchronous" || kind == Some(ParamKind::Boolean) => read_flag(entry)?.to_string(),
         _ if entry.is_list() => all_valid(entry.items().into_iter().map(read_scalar))?.join(","),
         _ => read_scalar(entry)?,

@@ -11,7 +11,7 @@ use crate::check::step_template;
 use crate::document::{Key, Node, Position, Value};
 use crate::fault::Fault;
 use crate::keys::{COMMANDS, SECRET_COMMAND, STEP_TEMPLATE, VERB};
-use crate::managed::{COMMITS, COPIES, DISCARD, ManagedSide, SIDES};
+use crate::managed::{COMMITS, COPIES, DISCARD, ManagedSide, SHARE, SIDES};
 use crate::plan::{Action, Command, Probe};
 use crate::problem::Problem;
 use crate::reference::{Reference, Template};
@@ -20,6 +20,8 @@ use crate::template::StepTemplate;
 
 /// The parameters that `status` gets beside the values of its side.
 const OF_STATUS: [&str; 4] = ["region", SIDES, "primary-host", "primary-port"];
+
+const OF_ACTIVE_ACTIVE: [&str; 3] = ["status", "drain", "admit"];
 
 /// The verbs of a service, by name.
 pub(super) struct Verbs(BTreeMap<&'static str, StepTemplate>);
@@ -62,14 +64,24 @@ impl Verbs {
             sides.iter().any(|side| side.values.get("synchronous").is_some_and(|value| value == "true"));
         let has_data = is_synchronous
             || ["promote", "follow", "prepare", "rehearse", "synchronize"].into_iter().any(has);
-        let needed = [
-            ("status", true),
-            ("start", true),
-            ("stop", true),
-            ("promote", has_data),
-            ("follow", has_data),
-            ("synchronize", is_synchronous),
-        ];
+        let is_active_active = has("drain") || has("admit");
+        let needed = match is_active_active {
+            true => Vec::from(OF_ACTIVE_ACTIVE.map(|name| (name, true))),
+            false => vec![
+                ("status", true),
+                ("start", true),
+                ("stop", true),
+                ("promote", has_data),
+                ("follow", has_data),
+                ("synchronize", is_synchronous),
+            ],
+        };
+        if let Some(name) = verbs.keys().find(|name| is_active_active && !OF_ACTIVE_ACTIVE.contains(name)) {
+            let help =
+                "all sides of a service with `drain` and `admit` serve; remove either these or the others";
+            place.report_at_key(format!("a service cannot have both `{name}` and `drain` or `admit`"), help);
+            return None;
+        }
         let missing = Vec::from_iter(needed.into_iter().filter(|(name, is_needed)| *is_needed && !has(name)));
         for key in missing.iter().filter_map(|(name, _)| COMMANDS.key(name)) {
             place.report_at_key(format!("`commands` has no `{}`", key.name), format!("add it. {}", key.doc));
@@ -90,8 +102,15 @@ impl Verbs {
                 )
             });
         let fixed = [("BATON_SERVICE", service)].into_iter().chain(more.iter().copied());
-        let variables =
-            shown.chain(fixed.map(|(name, value)| (name.to_owned(), Template::literal(value)))).collect();
+        // The agent of another side may run it, so `BATON_REGION` does not name the side.
+        let side = self
+            .0
+            .contains_key("drain")
+            .then(|| ("BATON_SIDE".to_owned(), Template::of(Reference::Param("region".into()))));
+        let variables = shown
+            .chain(side)
+            .chain(fixed.map(|(name, value)| (name.to_owned(), Template::literal(value))))
+            .collect();
         if let Action::Command(command) = verb.work.action {
             verb.work.action = Action::Command(with_variables(command, variables));
         }
@@ -181,6 +200,7 @@ fn as_template(name: &str, verb: &Node, sides: &[ManagedSide]) -> Node {
     spec.push(entry("idempotent", node(Value::Bool(only_reads, only_reads.to_string()))));
     let given: &[&str] = match name {
         "follow" => &[DISCARD],
+        "drain" | "admit" => &[SHARE],
         "synchronize" => &[COMMITS, COPIES],
         "prepare" | "route" | "stop" => &["standby-host", "standby-port"],
         _ => &[],

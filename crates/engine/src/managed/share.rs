@@ -1,0 +1,81 @@
+//! The traffic of a side of an active-active service.
+//!
+//! Stored since cluster version 6: append only.
+
+use std::collections::{BTreeSet, VecDeque};
+
+use serde::{Deserialize, Serialize};
+
+/// A side with all of its usual traffic has this share.
+pub const FULL_SHARE: u8 = 100;
+const MAX_COUNTS: usize = 10;
+const MAX_DRAINS: usize = 4;
+
+/// What `status` says about the traffic of a side.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Traffic {
+    /// Its shares at the balancers that answer.
+    pub shares: BTreeSet<u8>,
+    /// A person has taken it out at a balancer.
+    pub is_manual: bool,
+    /// The requests that this call has counted.
+    pub requests: u32,
+    /// Those of them that have failed.
+    pub errors: u32,
+    /// A problem that does not keep `status` from answering.
+    pub warning: Option<String>,
+}
+
+/// The share that a side should have, and the facts from which the pilot chooses it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Share {
+    /// `None` until `status` has answered, and for other kinds of services.
+    pub percent: Option<u8>,
+    /// Who has drained it, if that was not the pilot.
+    pub drained_by: Option<String>,
+    /// When the pilot has last drained it, oldest first.
+    pub drains_ms: VecDeque<u64>,
+    /// The pilot's verdict.
+    pub is_sick: bool,
+    /// When the verdict has last changed.
+    pub judged_ms: u64,
+    /// The time, the requests and the errors of the latest answers.
+    pub counts: VecDeque<(u64, u32, u32)>,
+}
+
+impl Share {
+    /// Whether it should get traffic, if that is known.
+    pub fn is_in(&self) -> Option<bool> {
+        self.percent.map(|percent| percent > 0)
+    }
+
+    /// A side that is out when Baton first sees it stays out, because a person may have drained it.
+    pub(super) fn note(&mut self, traffic: &Traffic, now_ms: u64) {
+        if self.percent.is_none() {
+            let is_out = traffic.shares.iter().all(|share| *share == 0);
+            self.percent = Some(if is_out { 0 } else { FULL_SHARE });
+            self.drained_by = is_out.then(|| "somebody".to_owned());
+        }
+        self.counts.push_back((now_ms, traffic.requests, traffic.errors));
+        if self.counts.len() > MAX_COUNTS {
+            self.counts.pop_front();
+        }
+    }
+
+    pub(crate) fn set(&mut self, percent: u8, person: Option<&str>, now_ms: u64) {
+        match person {
+            Some(person) => {
+                self.drained_by = (percent == 0).then(|| person.to_owned());
+                self.drains_ms.clear();
+            }
+            None if percent == 0 && self.percent != Some(0) => self.drains_ms.push_back(now_ms),
+            None => {}
+        }
+        if self.drains_ms.len() > MAX_DRAINS {
+            self.drains_ms.pop_front();
+        }
+        self.percent = Some(percent);
+    }
+}

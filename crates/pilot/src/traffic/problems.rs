@@ -1,0 +1,185 @@
+//! What is wrong with an active-active service, and whether that needs a person.
+
+use baton_engine::managed::Role;
+use baton_engine::readiness::Problem;
+use baton_engine::services::Obstacle;
+use baton_engine::{Stamp, State};
+use baton_plan::duration::format;
+use baton_plan::managed::Job;
+use baton_plan::params::is_in_site;
+
+use super::side::{Side, Symptom, sides};
+use crate::facts::Facts;
+use crate::problems::{
+    Finding, PATIENCE_MS, finding, keeps_failing, last_failure, show, status_failure, unattended,
+};
+
+/// A side that was drained this often within an hour calls a person.
+const MAX_DRAINS: usize = 3;
+
+/// Whether some clients are served. `None` if Baton cannot tell.
+pub(crate) fn serves(facts: &Facts<'_>) -> Option<bool> {
+    let serves = |side: Side<'_>| match side.symptom() {
+        Some(Symptom::Stopped | Symptom::Canary(_)) => Some(false),
+        Some(Symptom::Errors { errors, requests }) if errors * 10 >= requests * 9 => Some(false),
+        _ => match side.traffic {
+            Some(traffic) => {
+                Some(side.role == Some(Role::Primary) && traffic.shares.iter().any(|share| *share > 0))
+            }
+            None if side.share.is_in() == Some(false) => Some(false),
+            None => facts.canary.succeeds_on(side.region).then_some(true),
+        },
+    };
+    let all = Vec::from_iter(sides(facts).map(serves));
+    let is_served = all.contains(&Some(true));
+    (is_served || !all.contains(&None)).then_some(is_served)
+}
+
+/// Why no side serves.
+pub(crate) fn cause(facts: &Facts<'_>) -> String {
+    let describe = |side: Side<'_>| match side.symptom() {
+        Some(symptom) => format!("in {}, {symptom}", side.region),
+        None => format!("{} gets no traffic", side.region),
+    };
+    Vec::from_iter(sides(facts).map(describe)).join("; ")
+}
+
+/// The most urgent first.
+pub(crate) fn find(facts: &Facts<'_>) -> Vec<Finding> {
+    let (name, mut all) = (facts.service.name, Vec::new());
+    if serves(facts) == Some(false) {
+        let text = format!("{name} is down: {}", cause(facts));
+        all.push(finding(facts.outage_ms() >= PATIENCE_MS, text, remedy(facts)));
+    }
+    for find in [share, commands] {
+        all.extend(
+            sides(facts).filter_map(|side| Some(Finding { region: Some(side.region.into()), ..find(side)? })),
+        );
+    }
+    let mut warnings = Vec::from_iter(sides(facts).filter_map(|side| side.traffic?.warning.as_deref()));
+    warnings.dedup();
+    all.extend(
+        warnings
+            .into_iter()
+            .map(|warning| finding(false, format!("`status` of {name} warns: {warning}"), show(facts))),
+    );
+    let unexplained = facts.canary.on(|region| facts.canary.failure_on(region).is_none());
+    all.extend(unexplained.findings(facts.now_ms).into_iter().chain(facts.canary.absence(facts.state)));
+    all.extend(unattended(facts));
+    all
+}
+
+fn admit(side: Side<'_>) -> String {
+    format!("baton service move {} --to {}", side.facts.service.name, side.region)
+}
+
+/// The command that helps if no side can take over the traffic of a sick one.
+fn remedy(facts: &Facts<'_>) -> String {
+    let mut held = sides(facts).filter(|side| side.share.drained_by.is_some() || side.is_manual());
+    held.find(|side| side.is_healthy()).map_or_else(|| show(facts), admit)
+}
+
+/// A side that is sick, or lacks its full share.
+fn share(side: Side<'_>) -> Option<Finding> {
+    let Side { facts, region, share, .. } = side;
+    let name = facts.service.name;
+    Some(match (share.percent?, side.symptom().filter(|_| share.is_sick)) {
+        _ if let Some(person) = &share.drained_by => {
+            finding(false, format!("{person} has drained {name} in {region}, so it stays out"), admit(side))
+        }
+        _ if side.is_manual() => finding(
+            false,
+            format!("{name} in {region} was taken out at a balancer, so it stays out"),
+            admit(side),
+        ),
+        (0, symptom) => {
+            let (drains, probation) = (side.drains(), format(side.probation_ms()));
+            let often = if drains > 1 {
+                format!(", for the {} time within an hour", ordinal(drains))
+            } else {
+                String::new()
+            };
+            let why = symptom.map(|symptom| format!(": {symptom}")).unwrap_or_default();
+            let text = format!(
+                "Baton has drained {name} in {region}{often}{why}. It returns after {probation} without a fault"
+            );
+            finding(drains >= MAX_DRAINS, text, show(facts))
+        }
+        (_, Some(symptom)) => {
+            let (text, is_late) =
+                (format!("{name} is sick in {region}: {symptom}"), side.judged_for_ms() >= PATIENCE_MS);
+            match side.has_relief() {
+                true => {
+                    let asks = side.is_sick() && !facts.service.file.is_automatic;
+                    finding(asks || is_late, text, format!("baton service move {name} --from {region}"))
+                }
+                false => finding(
+                    is_late,
+                    format!("{text}. Baton leaves it in, because no other side is known to do better"),
+                    remedy(facts),
+                ),
+            }
+        }
+        _ if side.is_full() => return None,
+        _ if side.role == Some(Role::Starting) => finding(
+            false,
+            format!("{name} returns to {region} once its servers pass their health checks"),
+            show(facts),
+        ),
+        (percent, None) => finding(
+            false,
+            format!("{name} is returning to {region}, which has {percent} % of its share"),
+            show(facts),
+        ),
+    })
+}
+
+fn ordinal(number: usize) -> &'static str {
+    ["second", "third"].get(number - 2).unwrap_or(&"fourth")
+}
+
+/// A side whose commands fail, or cannot run.
+fn commands(side: Side<'_>) -> Option<Finding> {
+    let (Side { facts, region, .. }, service) = (side, &side.facts.service);
+    let job = if side.share.is_in() == Some(false) { Job::Drain } else { Job::Admit };
+    if let Some(found) = status_failure(facts, region) {
+        Some(found)
+    } else if let Some(why) = last_failure(facts, job, region)
+        .filter(|_| side.has_drifted() || side.traffic.is_none() || !facts.side(region).is_current())
+    {
+        Some(finding(keeps_failing(facts, job, region), why, show(facts)))
+    } else if !service.has_agent(region) {
+        let is_blind = service.runner(region).is_none()
+            && facts.now_ms
+                >= facts.side(region).answered_ms.max(facts.side(region).changed_ms) + PATIENCE_MS;
+        Some(finding(
+            is_blind,
+            service.describe(region, Obstacle::NoAgent),
+            service.remedy(region, Obstacle::NoAgent),
+        ))
+    } else {
+        side.traffic
+            .is_none()
+            .then(|| finding(false, service.describe(region, Obstacle::NoAnswer), show(facts)))
+    }
+}
+
+/// What would keep an active-active service from serving without a site. `None` for other services.
+pub fn risks_of_draining(state: &State, name: &str, site: &str, now: Stamp) -> Option<Vec<Problem>> {
+    let facts = Facts::of(state, name, now).filter(|facts| facts.service.file.is_active_active())?;
+    let is_left = |side: Side<'_>| {
+        !is_in_site(site, side.region)
+            && facts.service.has_agent(side.region)
+            && (side.is_healthy() && facts.service.takes_traffic(side.region) || side.may_return())
+    };
+    let alone = (!sides(&facts).any(is_left))
+        .then(|| Problem::new(format!("{name} has no healthy side outside {site}"), remedy(&facts)));
+    let paused = facts
+        .service
+        .record
+        .pause
+        .as_ref()
+        .map(|_| Problem::new(format!("{name} is paused"), format!("baton service resume {name}")));
+    let others = unattended(&facts).into_iter().map(|one| Problem::new(one.question.text, one.question.next));
+    Some(alone.into_iter().chain(paused).chain(others).collect())
+}

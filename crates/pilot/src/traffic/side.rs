@@ -1,0 +1,158 @@
+//! The facts about one side of an active-active service.
+
+use std::fmt;
+
+use baton_engine::managed::{FULL_SHARE, Role, Share, Traffic};
+use baton_plan::managed::MAX_ERRORS;
+
+use crate::facts::{Facts, MINUTE_MS};
+
+/// Errors are counted over this time, and fewer than this many prove nothing.
+const COUNTED_MS: u64 = 10_000;
+const MIN_ERRORS: u64 = 5;
+const DEFAULT_MAX_ERRORS: u64 = 5;
+/// A side must be sick for this long. A fault of all sides shows everywhere by then.
+const CONFIRM_MS: u64 = 5000;
+/// Another side is clearly better if it has this many times fewer errors.
+const BETTER_BY: u64 = 3;
+/// For how long a side must be healthy after its first drain within an hour, and after each further one.
+const PROBATIONS_MS: [u64; 4] = [MINUTE_MS, 5 * MINUTE_MS, 15 * MINUTE_MS, 30 * MINUTE_MS];
+
+/// Why a side is sick.
+#[derive(Clone, Copy)]
+pub(super) enum Symptom<'a> {
+    Stopped,
+    Canary(&'a str),
+    Errors { errors: u64, requests: u64 },
+    Silent,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Side<'a> {
+    pub(super) facts: &'a Facts<'a>,
+    pub(super) region: &'a str,
+    pub(super) share: &'a Share,
+    pub(super) role: Option<Role>,
+    pub(super) traffic: Option<&'a Traffic>,
+}
+
+pub(super) fn sides<'a>(facts: &'a Facts<'a>) -> impl Iterator<Item = Side<'a>> {
+    facts.regions().map(|region| {
+        let status = facts.service.last_status(region);
+        let (role, traffic) =
+            (status.map(|status| status.role), status.and_then(|status| status.traffic.as_deref()));
+        Side { facts, region, share: &facts.side(region).share, role, traffic }
+    })
+}
+
+impl<'a> Side<'a> {
+    /// Its recent requests, and their errors.
+    fn counts(self) -> (u64, u64) {
+        let counted_ms = COUNTED_MS.max(2 * self.facts.service.file.interval_ms);
+        let recent = self.share.counts.iter().filter(|(at_ms, ..)| self.facts.now_ms < at_ms + counted_ms);
+        recent.fold((0, 0), |sum, (_, requests, errors)| {
+            (sum.0 + u64::from(*requests), sum.1 + u64::from(*errors))
+        })
+    }
+
+    pub(super) fn symptom(self) -> Option<Symptom<'a>> {
+        let (Facts { service, canary, .. }, (requests, errors)) = (self.facts, self.counts());
+        let limit = service.file.side(self.region).and_then(|side| side.values.get(MAX_ERRORS)?.parse().ok());
+        // One answer with errors may be a restart that is over.
+        let has_errors = self.traffic.is_some_and(|last| last.errors > 0) || self.share.is_sick;
+        let is_used = self.traffic.is_some() && requests > errors || canary.succeeds_on(self.region);
+        if self.role == Some(Role::Stopped) {
+            Some(Symptom::Stopped)
+        } else if let Some(why) = canary.failure_on(self.region) {
+            Some(Symptom::Canary(why))
+        } else if has_errors
+            && errors >= MIN_ERRORS
+            && errors * 100 > requests * limit.unwrap_or(DEFAULT_MAX_ERRORS)
+        {
+            Some(Symptom::Errors { errors, requests })
+        } else {
+            (service.is_gone(self.region) && !is_used).then_some(Symptom::Silent)
+        }
+    }
+
+    /// For how long the verdict has been the same.
+    pub(super) fn judged_for_ms(self) -> u64 {
+        self.facts.now_ms.saturating_sub(self.share.judged_ms)
+    }
+
+    /// Whether it has been sick for long enough, and the errors have not just ended.
+    pub(super) fn is_sick(self) -> bool {
+        let mut latest = self.share.counts.iter().rev().take(2);
+        let goes_on = match self.symptom() {
+            Some(Symptom::Errors { .. }) => latest.any(|(.., errors)| *errors > 0),
+            symptom => symptom.is_some(),
+        };
+        self.share.is_sick && self.judged_for_ms() >= CONFIRM_MS && goes_on
+    }
+
+    pub(super) fn is_healthy(self) -> bool {
+        !self.share.is_sick && self.role == Some(Role::Primary)
+    }
+
+    pub(super) fn is_full(self) -> bool {
+        self.share.percent == Some(FULL_SHARE)
+    }
+
+    pub(super) fn is_manual(self) -> bool {
+        self.traffic.is_some_and(|traffic| traffic.is_manual)
+    }
+
+    /// Whether the pilot may give it more traffic.
+    pub(super) fn may_return(self) -> bool {
+        !self.is_full() && self.is_healthy() && self.share.drained_by.is_none() && !self.is_manual()
+    }
+
+    /// Whether another side takes all of its own traffic, and is proven not to have the symptom of this one.
+    pub(super) fn has_relief(self) -> bool {
+        let is_better = |other: &Side<'_>| match (self.symptom(), other.counts()) {
+            (Some(Symptom::Errors { errors, requests }), (other_requests, other_errors)) => {
+                let expected = u128::from(other_requests) * u128::from(errors) / u128::from(requests.max(1));
+                expected >= u128::from(MIN_ERRORS.max(other_errors * BETTER_BY))
+            }
+            (Some(Symptom::Canary(_)), _) => self.facts.canary.succeeds_on(other.region),
+            _ => true,
+        };
+        let others = sides(self.facts).filter(|other| other.region != self.region).filter(is_better);
+        { others }.any(|other| {
+            other.is_full() && other.is_healthy() && self.facts.service.takes_traffic(other.region)
+        })
+    }
+
+    /// How often the pilot has drained it within the hour before the last time.
+    pub(super) fn drains(self) -> usize {
+        let last_ms = self.share.drains_ms.back().copied().unwrap_or(0);
+        self.share.drains_ms.iter().filter(|at_ms| **at_ms + 60 * MINUTE_MS > last_ms).count()
+    }
+
+    pub(super) fn probation_ms(self) -> u64 {
+        PROBATIONS_MS[self.drains().clamp(1, PROBATIONS_MS.len()) - 1]
+    }
+
+    /// Whether a balancer has another share than the record. Any part counts as a stage, because weights are rounded.
+    pub(super) fn has_drifted(self) -> bool {
+        let differs = |share: &u8| match self.share.percent {
+            Some(wanted @ (0 | FULL_SHARE)) => *share != wanted,
+            _ => *share == 0,
+        };
+        self.facts.side(self.region).is_current()
+            && self.traffic.is_some_and(|traffic| traffic.shares.iter().any(differs))
+    }
+}
+
+impl fmt::Display for Symptom<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Symptom::Stopped => f.write_str("its servers are down"),
+            Symptom::Canary(why) => write!(f, "its canary fails: {why}"),
+            Symptom::Errors { errors, requests } => {
+                write!(f, "{errors} of {requests} recent requests have failed")
+            }
+            Symptom::Silent => f.write_str("its region does not answer"),
+        }
+    }
+}

@@ -1,0 +1,75 @@
+//! What Baton does next for an active-active service. The first row that applies to a side decides.
+
+use baton_engine::managed::{FULL_SHARE, Order};
+use baton_plan::managed::Job;
+
+use super::side::{Side, sides};
+use crate::facts::Facts;
+use crate::table::{Orders, Row, Rule};
+
+/// The shares of a side that returns. Each but the last is watched for this long.
+const STAGES: [u8; 3] = [10, 50, FULL_SHARE];
+const STAGE_MS: u64 = 20_000;
+
+/// The table for active-active services.
+pub const TRAFFIC_ROWS: [Row; 5] = [
+    Row { name: "judge the sides", rule: Rule::Service(judge) },
+    Row { name: "return a side at once", rule: Rule::Service(rescue) },
+    Row { name: "drain a sick side", rule: Rule::Service(drain) },
+    Row { name: "return a side in stages", rule: Rule::Service(advance) },
+    Row { name: "correct a balancer", rule: Rule::Service(correct) },
+];
+
+/// Gives a share to the first side that needs one.
+fn first(facts: &Facts<'_>, share: impl Fn(Side<'_>) -> Option<u8>) -> Orders {
+    let order = |side: Side<'_>| {
+        facts.service.runner(side.region)?;
+        Some(vec![Order::Share(side.region.into(), share(side)?)])
+    };
+    sides(facts).find_map(order)
+}
+
+fn judge(facts: &Facts<'_>) -> Orders {
+    let changed = sides(facts).filter(|side| side.symptom().is_some() != side.share.is_sick);
+    let orders = Vec::from_iter(changed.map(|side| Order::Judge(side.region.into(), !side.share.is_sick)));
+    (!orders.is_empty()).then_some(orders)
+}
+
+/// No side with a full share serves, so clients cannot wait for a probation.
+fn rescue(facts: &Facts<'_>) -> Orders {
+    let is_needed = sides(facts).all(|side| !side.is_full() || side.is_sick() || side.is_manual());
+    first(facts, |side| (is_needed && side.may_return()).then_some(FULL_SHARE))
+}
+
+fn drain(facts: &Facts<'_>) -> Orders {
+    let is_needed = |side: Side<'_>| side.share.is_in() == Some(true) && side.is_sick() && side.has_relief();
+    first(facts, |side| (facts.service.file.is_automatic && is_needed(side)).then_some(0))
+}
+
+/// A stage counts from the first answer after its run.
+fn advance(facts: &Facts<'_>) -> Orders {
+    first(facts, |side| {
+        let (percent, record) = (side.share.percent.filter(|_| side.may_return())?, facts.side(side.region));
+        let has_waited = match percent {
+            0 => side.judged_for_ms() >= side.probation_ms(),
+            _ => side.judged_for_ms() >= STAGE_MS && record.answered_ms >= record.since_ms + STAGE_MS,
+        };
+        let is_settled = record.is_current() && !facts.is_busy(side.region, Job::Admit);
+        STAGES.into_iter().find(|stage| *stage > percent).filter(|_| has_waited && is_settled)
+    })
+}
+
+/// A balancer was unreachable or was reloaded, or a command has failed.
+fn correct(facts: &Facts<'_>) -> Orders {
+    first(facts, |side| {
+        let percent = side.share.percent.filter(|_| side.has_drifted())?;
+        let is_allowed = match percent {
+            0 => {
+                facts.is_due(Job::Drain, side.region)
+                    && facts.service.keeps_traffic(|other| other == side.region)
+            }
+            _ => facts.is_due(Job::Admit, side.region) && !side.is_manual(),
+        };
+        is_allowed.then_some(percent)
+    })
+}

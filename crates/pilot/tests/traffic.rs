@@ -1,0 +1,369 @@
+//! Plays all pairs of faults, and random stories, against an active-active service with two balancers.
+
+use std::collections::BTreeMap;
+
+use baton_engine::command::{AgentInstance, AttemptResult, Join, MoveRequest, Request};
+use baton_engine::effect::{AgentAction, Assignment, Call};
+use baton_engine::managed::{Health, Status};
+use baton_engine::step::Outcome;
+use baton_engine::{Batch, Command, Effect, Stamp, State, invariants};
+use baton_pilot::{Row, TRAFFIC_ROWS};
+use baton_plan::stored::NEWEST;
+
+use crate::world::{REGIONS, side_in};
+
+/// No client fails for longer beside a side that could serve it, in seconds.
+const MAX_HARM: u64 = 20;
+/// The longest probation and the stages.
+const RETURN: u64 = 32 * 60;
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum Fault {
+    /// A side fails this many of its requests, in percent.
+    Errors(usize, u32),
+    ErrorsEverywhere(u32),
+    PowerCut(usize),
+    AgentDies(usize),
+    Repair(usize),
+    LoseBalancer,
+    /// The second balancer answers again, with the shares that it had.
+    FindBalancer,
+    Reload,
+    NewLeader,
+    DrainByHand(usize),
+}
+use Fault::*;
+
+fn faults(sides: usize) -> Vec<Fault> {
+    let own = |side| {
+        [
+            Errors(side, 10),
+            Errors(side, 100),
+            PowerCut(side),
+            AgentDies(side),
+            Repair(side),
+            DrainByHand(side),
+        ]
+    };
+    (0..sides)
+        .flat_map(own)
+        .chain([ErrorsEverywhere(10), LoseBalancer, FindBalancer, Reload, NewLeader])
+        .collect()
+}
+
+#[derive(Clone, Default)]
+struct Side {
+    errors: u32,
+    is_off: bool,
+    has_no_agent: bool,
+    heard: u64,
+    is_held: bool,
+    /// At each balancer.
+    shares: [u32; 2],
+    /// When it got traffic again.
+    returns: Vec<u64>,
+}
+
+#[derive(Clone)]
+struct Shop {
+    rows: Vec<Row>,
+    state: State,
+    index: u64,
+    term: u64,
+    /// In seconds.
+    now: u64,
+    sides: Vec<Side>,
+    balancers: usize,
+    health: Health,
+    story: Vec<(u64, Fault)>,
+    harmed_for: u64,
+}
+
+impl Shop {
+    fn new(sides: usize, rows: &[Row]) -> Shop {
+        let side = |region: &&str| format!("{{region: {region}, agent: {region}}}");
+        let list = Vec::from_iter(REGIONS[..sides].iter().map(side)).join(", ");
+        let spec = format!(
+            "{{sides: [{list}], failover: automatic, commands: {{status: [s], drain: [d], admit: [a]}}}}"
+        );
+        let source =
+            format!("{{apiVersion: baton/v1, kind: Service, metadata: {{name: shop}}, spec: {spec}}}");
+        let automation =
+            baton_plan::check_automation(&source, baton_plan::builtin()).expect("a valid file").into();
+        let mut shop = Shop {
+            rows: rows.to_vec(),
+            state: State::new(NEWEST),
+            index: 0,
+            term: 0,
+            now: 1,
+            sides: vec![Side { shares: [100; 2], ..Side::default() }; sides],
+            balancers: 2,
+            health: Health::Unknown,
+            story: Vec::new(),
+            harmed_for: 0,
+        };
+        shop.strike(NewLeader);
+        shop.propose(Command::RegisterAutomation { request: Request::new("", "ana"), automation, source });
+        shop.wait(20).expect("a calm beginning");
+        shop
+    }
+
+    fn stamp(&self) -> Stamp {
+        Stamp { time_ms: self.now * 1000, wall_ms: 1_700_000_000_000 + self.now.cast_signed() * 1000 }
+    }
+
+    fn propose(&mut self, command: Command) {
+        self.index += 1;
+        self.state
+            .apply(self.index, &Batch { stamp: self.stamp(), term: self.term, commands: vec![command] });
+    }
+
+    fn strike(&mut self, fault: Fault) {
+        self.story.push((self.now, fault));
+        self.harmed_for = 0;
+        match fault {
+            Errors(side, percent) => self.sides[side].errors = percent,
+            ErrorsEverywhere(percent) => self.sides.iter_mut().for_each(|side| side.errors = percent),
+            PowerCut(side) => (self.sides[side].is_off, self.sides[side].has_no_agent) = (true, true),
+            AgentDies(side) => self.sides[side].has_no_agent = true,
+            Repair(side) => {
+                let side = &mut self.sides[side];
+                (side.errors, side.is_off, side.has_no_agent) = (0, false, false);
+            }
+            LoseBalancer => self.balancers = 1,
+            FindBalancer => self.balancers = 2,
+            Reload => self.sides.iter_mut().for_each(|side| side.shares[0] = 100),
+            NewLeader => {
+                self.term += 1;
+                self.propose(Command::BeginTerm { node: 1 });
+            }
+            DrainByHand(side) => {
+                let mut wanted = MoveRequest::default();
+                (wanted.services, wanted.from) = (vec!["shop".into()], Some(REGIONS[side].into()));
+                let (request, salt) = (Request::new("", "ana"), self.index.to_string());
+                self.propose(Command::MoveServices { request, wanted, allowed_plans: None, salt });
+                let service = self.state.managed("shop", self.stamp()).expect("a service");
+                self.sides[side].is_held = service.record.sides[REGIONS[side]].share.drained_by.is_some();
+            }
+        }
+    }
+
+    fn run_agent(&mut self, side: usize) {
+        let region = REGIONS[side].to_owned();
+        let instance = AgentInstance { agent: region.clone(), incarnation: "1".into() };
+        let is_live = self.state.agents.by_name.get(&region).is_some_and(|agent| agent.live);
+        if self.sides[side].has_no_agent {
+            if is_live && self.now >= self.sides[side].heard + 5 {
+                self.propose(Command::ExpireAgent { instance });
+            }
+            return;
+        }
+        self.sides[side].heard = self.now;
+        if !is_live {
+            let (host, boot, labels) = (region.clone(), self.now.to_string(), BTreeMap::new());
+            self.propose(Command::JoinAgent(Join {
+                instance: instance.clone(),
+                host,
+                region,
+                boot,
+                slots: 4,
+                labels,
+            }));
+            let (held, over, directions) = Default::default();
+            self.propose(Command::Recount { instance: instance.clone(), held, over, directions });
+        }
+        for effect in self.state.effects_for(&instance.agent, |_, _| false) {
+            let (key, mut ending) = (effect.key().clone(), AttemptResult::default());
+            if let Effect::Assign(Assignment {
+                action: AgentAction::Call(Call::Process { argv, .. }),
+                environment,
+                ..
+            }) = effect
+            {
+                self.propose(Command::Begin { instance: instance.clone(), key: key.clone() });
+                let value = |name: &str| {
+                    let given = argv.iter().find_map(|word| word.strip_prefix(name)?.strip_prefix('='));
+                    given.unwrap_or_else(|| &environment[name])
+                };
+                let (side, share) =
+                    (&mut self.sides[side_in(value("BATON_SIDE"))], value("BATON_SHARE").parse().unwrap());
+                side.returns.extend((side.shares[0] == 0 && share > 0).then_some(self.now));
+                side.shares[..self.balancers].fill(share);
+                (ending.outcome, ending.exit_code) = (Some(Outcome::Succeeded), Some(0));
+            }
+            self.propose(Command::Report { instance: instance.clone(), key, ending });
+        }
+    }
+
+    /// Health checks keep requests from a side that is off, and tell nothing about a drained one.
+    fn status(&self, side: usize) -> Status {
+        let Side { errors, is_off, shares, .. } = self.sides[side];
+        let shares = &shares[..self.balancers];
+        let requests = if is_off { 0 } else { shares.iter().sum() };
+        let outputs = [
+            (
+                "role",
+                if is_off && shares.iter().any(|share| *share > 0) { "stopped" } else { "primary" }.into(),
+            ),
+            ("share", Vec::from_iter(shares.iter().map(u32::to_string)).join(",")),
+            ("requests", requests.to_string()),
+            ("errors", (requests * errors / 100).to_string()),
+        ];
+        Status::parse_traffic(&outputs.map(|(name, value)| (name.to_owned(), value)).into()).unwrap()
+    }
+
+    fn lead(&mut self) {
+        let now = self.stamp();
+        if self.state.next_deadline_ms().is_some_and(|due_ms| due_ms <= now.time_ms) {
+            self.propose(Command::Tick);
+        }
+        for side in Vec::from_iter(baton_pilot::due_sides(&self.state, "shop", now).into_iter().map(side_in))
+        {
+            let asked = self
+                .state
+                .managed("shop", now)
+                .and_then(|service| service.asked_side(REGIONS[side]))
+                .unwrap();
+            if !self.sides[side_in(&asked.region)].has_no_agent {
+                let (service, region, answer) = ("shop".into(), REGIONS[side].into(), Ok(self.status(side)));
+                self.propose(Command::RecordStatus { service, region, asked: now, answer });
+            }
+        }
+        let decision = baton_pilot::decide_by(&self.rows, &self.state, "shop", now).unwrap();
+        self.health = decision.health;
+        if !decision.orders.is_empty() {
+            let (generation, salt) =
+                (self.state.service("shop").unwrap().1.generation, self.index.to_string());
+            self.propose(Command::Steer {
+                service: "shop".into(),
+                generation,
+                orders: decision.orders,
+                salt,
+            });
+            invariants::check(&self.state).unwrap();
+        }
+    }
+
+    fn require(&self, holds: bool, law: &str) -> Result<(), String> {
+        if holds { Ok(()) } else { Err(format!("at {}, {law}: {:?}", self.now, self.story)) }
+    }
+
+    fn wait(&mut self, seconds: u64) -> Result<(), String> {
+        for _ in 0..seconds {
+            self.now += 1;
+            let before = self.sides.clone();
+            (0..self.sides.len()).for_each(|side| self.run_agent(side));
+            self.lead();
+            let is_in = |side: &&Side| side.shares[0] > 0;
+            let (sides, served) = (self.sides.iter(), self.sides.iter().filter(is_in));
+            self.require(served.clone().count() > 0, "the last side is drained")?;
+            let has_returned =
+                sides.clone().zip(&before).any(|(side, old)| side.is_held && side.shares[0] > old.shares[0]);
+            self.require(!has_returned, "a side that a person has drained is back")?;
+            let could_serve =
+                sides.clone().any(|side| side.errors == 0 && !side.has_no_agent && !side.is_held);
+            let fails = served.clone().all(|side| side.is_off)
+                || served.clone().any(|side| !side.is_off && side.errors > 0 && side.shares[0] == 100);
+            self.harmed_for = if fails && could_serve { self.harmed_for + 1 } else { 0 };
+            // A side that Baton has just drained shows only after a moment that it has recovered.
+            self.require(self.harmed_for <= 2 * MAX_HARM, "clients fail beside a healthy side")?;
+        }
+        Ok(())
+    }
+
+    fn recover(mut self) -> Result<(), String> {
+        (0..self.sides.len()).map(Repair).chain([FindBalancer]).for_each(|repair| self.strike(repair));
+        let (deadline, is_held) = (self.now + RETURN, self.sides.iter().any(|side| side.is_held));
+        let is_whole = |shop: &Shop| {
+            shop.sides.iter().all(|side| side.shares == [if side.is_held { 0 } else { 100 }; 2])
+                && shop.health == if is_held { Health::Degraded } else { Health::Serving }
+        };
+        while !is_whole(&self) {
+            self.require(self.now < deadline, "the service is not whole")?;
+            self.wait(5)?;
+        }
+        Ok(())
+    }
+}
+
+fn play_pairs(rows: &[Row]) -> Result<(), String> {
+    let calm = Shop::new(2, rows);
+    for first in faults(2) {
+        let mut shop = calm.clone();
+        shop.strike(first);
+        for pause in [1, 7, 30] {
+            shop.wait(pause)?;
+            for second in faults(2) {
+                let mut shop = shop.clone();
+                shop.strike(second);
+                shop.wait(50)?;
+                shop.recover()?;
+            }
+        }
+    }
+    Ok(())
+}
+
+fn play_random(rows: &[Row]) -> Result<(), String> {
+    (0..200).try_for_each(|seed| {
+        let (mut random, sides) = (fastrand::Rng::with_seed(seed), 2 + seed as usize % 2);
+        let mut shop = Shop::new(sides, rows);
+        for _ in 0..6 {
+            shop.strike(random.choice(faults(sides)).unwrap());
+            shop.wait(random.u64(1..100))?;
+        }
+        shop.recover()
+    })
+}
+
+#[test]
+fn an_active_active_service_keeps_all_laws() {
+    play_pairs(&TRAFFIC_ROWS).and_then(|()| play_random(&TRAFFIC_ROWS)).unwrap();
+}
+
+#[test]
+fn each_row_of_the_traffic_is_needed() {
+    for (index, row) in TRAFFIC_ROWS.iter().enumerate() {
+        let rows = [&TRAFFIC_ROWS[..index], &TRAFFIC_ROWS[index + 1..]].concat();
+        assert!(play_pairs(&rows).and_then(|()| play_random(&rows)).is_err(), "{}", row.name);
+    }
+}
+
+#[test]
+fn a_side_that_fails_a_tenth_is_out_soon() {
+    let mut shop = Shop::new(2, &TRAFFIC_ROWS);
+    shop.strike(Errors(0, 10));
+    shop.wait(MAX_HARM).unwrap();
+    assert_eq!((shop.sides[0].shares, shop.sides[1].shares), ([0; 2], [100; 2]));
+}
+
+#[test]
+fn a_fault_of_all_sides_drains_none() {
+    for percent in [10, 100] {
+        let mut shop = Shop::new(3, &TRAFFIC_ROWS);
+        shop.strike(Errors(1, percent));
+        shop.wait(2).unwrap();
+        shop.strike(ErrorsEverywhere(percent));
+        shop.wait(120).unwrap();
+        assert_eq!(shop.health, if percent == 100 { Health::Down } else { Health::Degraded });
+        shop.strike(ErrorsEverywhere(0));
+        shop.wait(30).unwrap();
+        assert!(
+            shop.sides.iter().all(|side| side.shares == [100; 2] && side.returns.is_empty()),
+            "{percent}"
+        );
+    }
+}
+
+#[test]
+fn a_side_that_relapses_every_minute_returns_at_most_twice_in_ten_minutes() {
+    let mut shop = Shop::new(2, &TRAFFIC_ROWS);
+    for _ in 0..60 {
+        for errors in [100, 0] {
+            shop.strike(Errors(0, errors));
+            shop.wait(30).unwrap();
+        }
+    }
+    let returns = &shop.sides[0].returns;
+    assert!(returns.len() >= 3 && returns.windows(3).all(|three| three[2] > three[0] + 600), "{returns:?}");
+}
