@@ -27,8 +27,8 @@ pub enum Order {
     Await(BTreeSet<String>),
     /// Gives a side of an active-active service this share, in percent. The run replaces one for the same side.
     Share(String, u8),
-    /// Records whether such a side is sick.
-    Judge(String, bool),
+    /// Records why such a side is sick, or that it is not.
+    Judge(String, Option<String>),
 }
 
 impl Order {

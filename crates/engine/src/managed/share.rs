@@ -39,9 +39,11 @@ pub struct Share {
     pub drains_ms: VecDeque<u64>,
     /// The pilot's verdict.
     pub is_sick: bool,
+    /// Why it was last found sick, for people.
+    pub symptom: String,
     /// When the verdict has last changed.
     pub judged_ms: u64,
-    /// The time, the requests and the errors of the latest answers.
+    /// The time, the requests and the errors of the latest answers since it was last drained.
     pub counts: VecDeque<(u64, u32, u32)>,
 }
 
@@ -58,7 +60,7 @@ impl Share {
             self.percent = Some(if is_out { 0 } else { FULL_SHARE });
             self.drained_by = is_out.then(|| "somebody".to_owned());
         }
-        self.counts.push_back((now_ms, traffic.requests, traffic.errors));
+        self.counts.extend((self.percent != Some(0)).then_some((now_ms, traffic.requests, traffic.errors)));
         if self.counts.len() > MAX_COUNTS {
             self.counts.pop_front();
         }
@@ -69,6 +71,7 @@ impl Share {
             Some(person) => {
                 self.drained_by = (percent == 0).then(|| person.to_owned());
                 self.drains_ms.clear();
+                self.judged_ms = now_ms;
             }
             None if percent == 0 && self.percent != Some(0) => self.drains_ms.push_back(now_ms),
             None => {}
@@ -76,6 +79,14 @@ impl Share {
         if self.drains_ms.len() > MAX_DRAINS {
             self.drains_ms.pop_front();
         }
+        if percent == 0 {
+            self.counts.clear();
+        }
         self.percent = Some(percent);
+    }
+
+    pub(crate) fn judge(&mut self, symptom: Option<&String>, now_ms: u64) {
+        (self.is_sick, self.judged_ms) = (symptom.is_some(), now_ms);
+        symptom.inspect(|symptom| self.symptom.clone_from(symptom));
     }
 }

@@ -1,6 +1,6 @@
 //! What is wrong with an active-active service, and whether that needs a person.
 
-use baton_engine::managed::Role;
+use baton_engine::managed::{FULL_SHARE, Role};
 use baton_engine::readiness::Problem;
 use baton_engine::services::Obstacle;
 use baton_engine::{Stamp, State};
@@ -99,9 +99,9 @@ fn share(side: Side<'_>) -> Option<Finding> {
             } else {
                 String::new()
             };
-            let why = symptom.map(|symptom| format!(": {symptom}")).unwrap_or_default();
+            let why = symptom.map_or_else(|| share.symptom.clone(), |symptom| symptom.to_string());
             let text = format!(
-                "Baton has drained {name} in {region}{often}{why}. It returns after {probation} without a fault"
+                "Baton has drained {name} in {region}{often}: {why}. It returns after {probation} without a fault"
             );
             finding(drains >= MAX_DRAINS, text, show(facts))
         }
@@ -120,7 +120,14 @@ fn share(side: Side<'_>) -> Option<Finding> {
                 ),
             }
         }
-        _ if side.is_full() => return None,
+        _ if side.is_full() => {
+            let least = side.traffic?.shares.first().filter(|least| **least < FULL_SHARE)?;
+            finding(
+                false,
+                format!("{name} has only {least} % of its share in {region}, and Baton corrects that"),
+                show(facts),
+            )
+        }
         _ if side.role == Some(Role::Starting) => finding(
             false,
             format!("{name} returns to {region} once its servers pass their health checks"),

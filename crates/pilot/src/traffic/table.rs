@@ -1,6 +1,6 @@
 //! What Baton does next for an active-active service. The first row that applies to a side decides.
 
-use baton_engine::managed::{FULL_SHARE, Order};
+use baton_engine::managed::{FULL_SHARE, Order, Role};
 use baton_plan::managed::Job;
 
 use super::side::{Side, sides};
@@ -31,13 +31,17 @@ fn first(facts: &Facts<'_>, share: impl Fn(Side<'_>) -> Option<u8>) -> Orders {
 
 fn judge(facts: &Facts<'_>) -> Orders {
     let changed = sides(facts).filter(|side| side.symptom().is_some() != side.share.is_sick);
-    let orders = Vec::from_iter(changed.map(|side| Order::Judge(side.region.into(), !side.share.is_sick)));
+    let orders = Vec::from_iter(
+        changed.map(|side| Order::Judge(side.region.into(), side.symptom().map(|why| why.to_string()))),
+    );
     (!orders.is_empty()).then_some(orders)
 }
 
 /// No side with a full share serves, so clients cannot wait for a probation.
 fn rescue(facts: &Facts<'_>) -> Orders {
-    let is_needed = sides(facts).all(|side| !side.is_full() || side.is_sick() || side.is_manual());
+    let is_needed = sides(facts).all(|side| {
+        !side.is_full() || side.is_sick() || side.role == Some(Role::Stopped) || side.is_manual()
+    });
     first(facts, |side| (is_needed && side.may_return()).then_some(FULL_SHARE))
 }
 

@@ -130,9 +130,9 @@ impl State {
             Order::Share(region, percent) if !is_stopped => {
                 self.change_share(at, None, (name, region), *percent, salt)?;
             }
-            Order::Judge(region, is_sick) => self.services.change_managed(at, name, None, |record| {
+            Order::Judge(region, symptom) => self.services.change_managed(at, name, None, |record| {
                 if let Some(side) = record.sides.get_mut(region) {
-                    (side.share.is_sick, side.share.judged_ms) = (*is_sick, at.stamp.time_ms);
+                    side.share.judge(symptom.as_ref(), at.stamp.time_ms);
                 }
             }),
             _ => return Err(Rejection::Refused(format!("service `{name}` does not allow {order:?} now"))),
