@@ -49,7 +49,7 @@ class Store(Generic[S]):
     def await_whole(self) -> None:
         wait_for(f"writes in {self.primary.region}", lambda: self.client.side() == self.primary.region)
         self.client.await_rows(self.standby)
-        wait_for("a service that could fail over", lambda: self.show()["health"] == "serving")
+        wait_for("a service that could fail over", lambda: all("three times" in problem["what"] for problem in self.show()["problems"]))
 
     def require_all_rows(self) -> None:
         self.await_whole()
@@ -117,6 +117,23 @@ def restarts_without_its_data(store: Store[Redis]) -> None:
     store.await_whole()
     store.move()
     assert not PAGES.exists(), PAGES.read_text()
+
+
+@group.trial(with_redis("save ''"))
+def restarts_empty_again_and_again(store: Store[Redis]) -> None:
+    """After three failovers, Baton still leaves a primary that serves nobody. The keeper of the successor dies in the last one."""
+    store.manage()
+    for number in range(5):
+        store.pause_client()
+        store.primary.kill()
+        (store.primary.data / "dump.rdb").unlink(missing_ok=True)
+        store.primary.by_hand("start")
+        store.client.turn.release()
+        store.swap()
+        if number == 4:
+            store.world.kill("keeper", store.primary.region)
+            store.world.spawn("keeper", store.primary.region)
+        store.require_all_rows()
 
 
 @group.trial(with_redis())

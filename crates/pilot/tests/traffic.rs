@@ -338,6 +338,18 @@ fn a_side_that_fails_a_tenth_is_out_soon() {
 }
 
 #[test]
+fn a_few_errors_hold_a_stage() {
+    let mut shop = Shop::new(2, &TRAFFIC_ROWS);
+    shop.strike(Errors(0, 100));
+    shop.wait(MAX_HARM).unwrap();
+    shop.strike(Errors(0, 10));
+    while shop.sides[0].returns.len() < 2 {
+        shop.wait(1).unwrap();
+        assert!(shop.sides[0].shares[0] <= 10);
+    }
+}
+
+#[test]
 fn a_fault_of_all_sides_drains_none() {
     for percent in [10, 100] {
         let mut shop = Shop::new(3, &TRAFFIC_ROWS);

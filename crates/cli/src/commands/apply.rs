@@ -1,6 +1,6 @@
 //! `baton apply`: sends files to the leader, which checks them together and registers all of them or none.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use baton_client::ApplyOptions;
@@ -68,11 +68,13 @@ pub(crate) async fn run(arguments: ApplyArgs) -> Result<Exit, Failure> {
     }
     let mut options = ApplyOptions::default();
     (options.set, options.prune, options.adopt, options.dry_run) = (set, prune, adopt, true);
-    let excluded = if prune { exclude.documents(&paths) } else { BTreeMap::new() };
+    let excluded = if prune { exclude.documents(&paths) } else { Vec::new() };
     if !excluded.is_empty() {
         let planned = client.apply(&files, &options, &origin).await?.documents;
         for document in planned.into_iter().filter(|document| document.change == DocumentChange::Deleted) {
-            if let Some(file) = excluded.get(&(document.kind, document.name.clone())) {
+            let names_it =
+                |words: &BTreeSet<String>| words.contains(&document.kind) && words.contains(&document.name);
+            if let Some((file, _)) = excluded.iter().find(|(_, words)| names_it(words)) {
                 let message = format!(
                     "nothing was applied: --prune would delete `{}`, whose file {file} is only excluded",
                     document.name

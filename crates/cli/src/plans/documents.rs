@@ -1,9 +1,9 @@
 //! Reads the documents of files and directories, and skips those of other tools.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use baton_engine::plans::document::MAX_DOCUMENTS;
-use baton_plan::{MAX_BYTES, parse_yaml, size, split_documents};
+use baton_plan::{MAX_BYTES, size, split_documents};
 
 use crate::failure::Failure;
 use crate::output::{Format, stderr};
@@ -25,24 +25,18 @@ fn parse_pattern(text: &str) -> Result<glob::Pattern, glob::PatternError> {
 }
 
 impl ExcludeArgs {
-    /// The file of each document that the flag leaves out, by its kind and name.
-    pub(crate) fn documents(&self, paths: &[String]) -> BTreeMap<(String, String), String> {
+    /// The words of each document that the flag leaves out, with its file. Such a file may be a template that is no YAML.
+    pub(crate) fn documents(&self, paths: &[String]) -> Vec<(String, BTreeSet<String>)> {
         let list = |excluded| BTreeSet::from_iter(directory::expand(paths, excluded).unwrap_or_default());
-        let mut found = BTreeMap::new();
+        let mut found = Vec::new();
         if self.exclude.is_empty() {
             return found;
         }
         for file in list(&[]).difference(&list(&self.exclude)) {
-            let bytes = plan_file::read(file).unwrap_or_default();
-            for part in
-                split_documents(&String::from_utf8_lossy(&bytes)).iter().filter(|part| !part.is_foreign)
-            {
-                let document = parse_yaml(part.text).unwrap_or_default();
-                if let (Some(kind), Some(name)) =
-                    (document["kind"].as_str(), document["metadata"]["name"].as_str())
-                {
-                    found.insert((kind.to_owned(), name.to_owned()), file.clone());
-                }
+            let text = String::from_utf8_lossy(&plan_file::read(file).unwrap_or_default()).into_owned();
+            for part in split_documents(&text).iter().filter(|part| part.text.contains("baton/")) {
+                let words = part.text.split(|sign: char| !sign.is_alphanumeric() && sign != '-');
+                found.push((file.clone(), words.map(str::to_owned).collect()));
             }
         }
         found

@@ -184,6 +184,7 @@ fn render_shares(service: &Service) -> String {
     for side in &service.sides {
         let status = match side.role.to_string() {
             _ if side.sick => "sick".to_owned(),
+            _ if side.share == Some(0) => "drained".to_owned(),
             role if role == "primary" => "healthy".to_owned(),
             role => role,
         };

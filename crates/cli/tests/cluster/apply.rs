@@ -111,6 +111,7 @@ fn a_file_has_several_documents_and_those_of_other_tools_are_skipped() {
     save(&[&plan("two", WAITS), &plan("one", WAITS)]);
     assert_eq!(apply(&cluster, &flags).success().stdout, "7 unchanged\n");
 
+    save(&[&(plan("two", WAITS) + "\n{{ template: [")]);
     apply(&cluster, &[&flags[..], &["--exclude", "all.yaml/"]].concat())
         .fails_with(3, "all.yaml is only excluded");
 

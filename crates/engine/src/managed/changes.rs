@@ -84,8 +84,11 @@ impl ManagedState {
             .then(|| side.idle.filter(|_| was_heard && !has_written).unwrap_or(now));
         (side.status, side.failure) = (Some(status.clone()), None);
         if let Some(traffic) = &status.traffic {
-            side.share.note(traffic, now.time_ms);
-            if status.role == Role::Primary && traffic.errors < traffic.requests {
+            side.share.note(traffic);
+            if status.role == Role::Primary
+                && side.share.is_in() == Some(true)
+                && traffic.errors < traffic.requests.max(1)
+            {
                 self.served = Some(asked);
             }
         }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 /// A side with all of its usual traffic has this share.
 pub const FULL_SHARE: u8 = 100;
-const MAX_COUNTS: usize = 10;
+const MAX_COUNTS: usize = 15;
 const MAX_DRAINS: usize = 4;
 
 /// What `status` says about the traffic of a side.
@@ -43,8 +43,8 @@ pub struct Share {
     pub symptom: String,
     /// When the verdict has last changed.
     pub judged_ms: u64,
-    /// The time, the requests and the errors of the latest answers since it was last drained.
-    pub counts: VecDeque<(u64, u32, u32)>,
+    /// The requests and the errors of the latest answers since it was last drained.
+    pub counts: VecDeque<(u32, u32)>,
 }
 
 impl Share {
@@ -54,13 +54,13 @@ impl Share {
     }
 
     /// A side that is out when Baton first sees it stays out, because a person may have drained it.
-    pub(super) fn note(&mut self, traffic: &Traffic, now_ms: u64) {
+    pub(super) fn note(&mut self, traffic: &Traffic) {
         if self.percent.is_none() {
             let is_out = traffic.shares.iter().all(|share| *share == 0);
             self.percent = Some(if is_out { 0 } else { FULL_SHARE });
             self.drained_by = is_out.then(|| "somebody".to_owned());
         }
-        self.counts.extend((self.percent != Some(0)).then_some((now_ms, traffic.requests, traffic.errors)));
+        self.counts.extend((self.percent != Some(0)).then_some((traffic.requests, traffic.errors)));
         if self.counts.len() > MAX_COUNTS {
             self.counts.pop_front();
         }

@@ -165,9 +165,9 @@ fn commands(side: Side<'_>) -> Option<Finding> {
             service.remedy(region, Obstacle::NoAgent),
         ))
     } else {
-        side.traffic
-            .is_none()
-            .then(|| finding(false, service.describe(region, Obstacle::NoAnswer), show(facts)))
+        side.traffic.is_none().then(|| {
+            finding(false, format!("`status` of {} has not answered in {region}", service.name), show(facts))
+        })
     }
 }
 

@@ -7,8 +7,10 @@ use baton_plan::managed::MAX_ERRORS;
 
 use crate::facts::{Facts, MINUTE_MS};
 
-/// Errors are counted over this time, and fewer than this many prove nothing.
-const COUNTED_MS: u64 = 10_000;
+/// Errors are counted over this many answers of `status`, and over further ones until there are this many requests.
+const MIN_ANSWERS: usize = 5;
+const MIN_REQUESTS: u64 = 100;
+/// Fewer errors do not make a side sick.
 const MIN_ERRORS: u64 = 5;
 const DEFAULT_MAX_ERRORS: u64 = 5;
 /// A side must be sick for this long. A fault of all sides shows everywhere by then.
@@ -48,27 +50,33 @@ pub(super) fn sides<'a>(facts: &'a Facts<'a>) -> impl Iterator<Item = Side<'a>> 
 impl<'a> Side<'a> {
     /// Its recent requests, and their errors.
     fn counts(self) -> (u64, u64) {
-        let counted_ms = COUNTED_MS.max(2 * self.facts.service.file.interval_ms);
-        let recent = self.share.counts.iter().filter(|(at_ms, ..)| self.facts.now_ms < at_ms + counted_ms);
-        recent.fold((0, 0), |sum, (_, requests, errors)| {
-            (sum.0 + u64::from(*requests), sum.1 + u64::from(*errors))
-        })
+        let (mut requests, mut errors) = (0, 0);
+        for (index, (more, failed)) in self.share.counts.iter().rev().enumerate() {
+            if index < MIN_ANSWERS || requests < MIN_REQUESTS {
+                (requests, errors) = (requests + u64::from(*more), errors + u64::from(*failed));
+            }
+        }
+        (requests, errors)
+    }
+
+    /// Whether more of its recent requests have failed than the file allows, however few they are.
+    pub(super) fn exceeds_limit(self) -> bool {
+        let ((requests, errors), side) = (self.counts(), self.facts.service.file.side(self.region));
+        let limit = side.and_then(|side| side.values.get(MAX_ERRORS)?.parse().ok());
+        errors * 100 > requests * limit.unwrap_or(DEFAULT_MAX_ERRORS)
     }
 
     pub(super) fn symptom(self) -> Option<Symptom<'a>> {
         let (Facts { service, canary, .. }, (requests, errors)) = (self.facts, self.counts());
-        let limit = service.file.side(self.region).and_then(|side| side.values.get(MAX_ERRORS)?.parse().ok());
         // One answer with errors may be a restart that is over.
         let has_errors = self.traffic.is_some_and(|last| last.errors > 0) || self.share.is_sick;
-        let is_used = self.traffic.is_some() && requests > errors || canary.succeeds_on(self.region);
+        let is_used =
+            self.traffic.is_some_and(|last| last.requests > last.errors) || canary.succeeds_on(self.region);
         if self.role == Some(Role::Stopped) {
             Some(Symptom::Stopped)
         } else if let Some(why) = canary.failure_on(self.region) {
             Some(Symptom::Canary(why))
-        } else if has_errors
-            && errors >= MIN_ERRORS
-            && errors * 100 > requests * limit.unwrap_or(DEFAULT_MAX_ERRORS)
-        {
+        } else if has_errors && errors >= MIN_ERRORS && self.exceeds_limit() {
             Some(Symptom::Errors { errors, requests })
         } else {
             (service.is_gone(self.region) && !is_used).then_some(Symptom::Silent)
@@ -84,7 +92,7 @@ impl<'a> Side<'a> {
     pub(super) fn is_sick(self) -> bool {
         let mut latest = self.share.counts.iter().rev().take(2);
         let goes_on = match self.symptom() {
-            Some(Symptom::Errors { .. }) => latest.any(|(.., errors)| *errors > 0),
+            Some(Symptom::Errors { .. }) => latest.any(|(_, errors)| *errors > 0),
             symptom => symptom.is_some(),
         };
         self.share.is_sick && self.judged_for_ms() >= CONFIRM_MS && goes_on

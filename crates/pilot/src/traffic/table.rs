@@ -50,7 +50,7 @@ fn drain(facts: &Facts<'_>) -> Orders {
     first(facts, |side| (facts.service.file.is_automatic && is_needed(side)).then_some(0))
 }
 
-/// A stage counts from the first answer after its run.
+/// A stage counts from the first answer after its run. Errors that are too few for a drain still hold it.
 fn advance(facts: &Facts<'_>) -> Orders {
     first(facts, |side| {
         let (percent, record) = (side.share.percent.filter(|_| side.may_return())?, facts.side(side.region));
@@ -58,7 +58,8 @@ fn advance(facts: &Facts<'_>) -> Orders {
             0 => side.judged_for_ms() >= side.probation_ms(),
             _ => side.judged_for_ms() >= STAGE_MS && record.answered_ms >= record.since_ms + STAGE_MS,
         };
-        let is_settled = record.is_current() && !facts.is_busy(side.region, Job::Admit);
+        let is_settled =
+            record.is_current() && !side.exceeds_limit() && !facts.is_busy(side.region, Job::Admit);
         STAGES.into_iter().find(|stage| *stage > percent).filter(|_| has_waited && is_settled)
     })
 }

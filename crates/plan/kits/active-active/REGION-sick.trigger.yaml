@@ -16,5 +16,6 @@ spec:
         - "<<region>>"
         - "<<max-errors>>"
     from: ["<<region>>"]
+    agree: 1
     for: 8s
   then: {plan: "<<name>>-leave", params: {from: "<<region>>"}, start: ask}

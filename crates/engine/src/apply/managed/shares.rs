@@ -101,7 +101,9 @@ fn check_share<'a>(
             Some((other, _)) => {
                 format!("no other side takes traffic; run `baton service move {name} --to {other}` first")
             }
-            None => format!("no other side is known to take traffic; see `baton service show {name}`"),
+            None => format!(
+                "no recent `status` shows another side that takes traffic; try again, or see `baton service show {name}`"
+            ),
         });
     }
     let runner = service
