@@ -103,7 +103,11 @@ impl Shop {
             harmed_for: 0,
         };
         shop.strike(NewLeader);
-        shop.propose(Command::RegisterAutomation { request: Request::new("", "ana"), automation, source });
+        shop.propose(Command::RegisterAutomation {
+            request: Request::new("file", "ana"),
+            automation,
+            source,
+        });
         shop.wait(20).expect("a calm beginning");
         shop
     }
@@ -140,7 +144,8 @@ impl Shop {
             DrainByHand(side) => {
                 let mut wanted = MoveRequest::default();
                 (wanted.services, wanted.from) = (vec!["shop".into()], Some(REGIONS[side].into()));
-                let (request, salt) = (Request::new("", "ana"), self.index.to_string());
+                let (request, salt) =
+                    (Request::new(&format!("request-{}", self.index), "ana"), self.index.to_string());
                 self.propose(Command::MoveServices { request, wanted, allowed_plans: None, salt });
                 let service = self.state.managed("shop", self.stamp()).expect("a service");
                 self.sides[side].is_held = service.record.sides[REGIONS[side]].share.drained_by.is_some();
