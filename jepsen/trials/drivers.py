@@ -29,6 +29,7 @@ class Store(Generic[S]):
         self.world, self.cluster = world, Cluster(world, "regional")
         self.east = self.primary = kind("east")
         self.west = self.standby = kind("west")
+        self.may_flap = False
         self.east.begin(None, False)
         for server in (self.east, self.west):
             self.cluster.start_keeper(server.region, f"--protect shop={server.port}")
@@ -49,7 +50,12 @@ class Store(Generic[S]):
     def await_whole(self) -> None:
         wait_for(f"writes in {self.primary.region}", lambda: self.client.side() == self.primary.region)
         self.client.await_rows(self.standby)
-        wait_for("a service that could fail over", lambda: all("three times" in problem["what"] for problem in self.show()["problems"]))
+        wait_for("a service that could fail over", self.could_fail_over)
+
+    def could_fail_over(self) -> bool:
+        shown = self.show()
+        only_flaps = shown["health"] == "degraded" and all("three times" in problem["what"] for problem in shown["problems"])
+        return bool(shown["health"] == "serving" or self.may_flap and only_flaps)
 
     def require_all_rows(self) -> None:
         self.await_whole()
@@ -123,6 +129,7 @@ def restarts_without_its_data(store: Store[Redis]) -> None:
 def restarts_empty_again_and_again(store: Store[Redis]) -> None:
     """After three failovers, Baton still leaves a primary that serves nobody. The keeper of the successor dies in the last one."""
     store.manage()
+    store.may_flap = True
     for number in range(5):
         store.pause_client()
         store.primary.kill()
