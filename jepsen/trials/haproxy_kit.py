@@ -13,7 +13,7 @@ import time
 from lab.cluster import Cluster
 from lab.servers import Haproxy
 from lab.system import Failure, run, wait_for
-from lab.world import ADDRESS, World
+from lab.world import ADDRESS, ROOT, World, write_file
 from trials.trial import Group, Suite
 
 SERVERS = ("east1", "east2", "app-west-a", "app-west-b")
@@ -27,8 +27,9 @@ class Shop:
         self.cluster = Cluster(world)
         self.answers: list[str] = []
         ports = {name: port for port, name in enumerate((*SERVERS, "sorry"), 8000)}
-        pages = (f"frontend {name}\n bind :{port}\n http-request return content-type text/plain string {name}\n" for name, port in ports.items())
-        Haproxy(world, "outside", " mode http\n" + "".join(pages))
+        failure = f" http-request return status 500 if {{ method GET }} {{ fe_name -f {write_file('sick', '')} }}\n"
+        pages = (f"frontend {name}\n bind :{port}\n{failure} http-request return content-type text/plain string {name}\n" for name, port in ports.items())
+        self.servers = Haproxy(world, "outside", " mode http\n" + "".join(pages))
         servers = [f" server {name} {ADDRESS['outside']}:{ports[name]} check fastinter 200 cookie {name}" for name in SERVERS]
         servers.append(f" server sorry {ADDRESS['outside']}:{ports['sorry']} backup")
         self.balancer = Haproxy(world, "north", "\n".join([" mode http", "listen shop", " bind :80", f" {settings}", *servers]))
@@ -58,6 +59,9 @@ class Shop:
 
     def serving(self) -> set[str]:
         return {self.ask(self.connect(client), SERVERS[client % len(SERVERS)]) for client in range(CLIENTS)}
+
+    def weights(self, region: str) -> set[str]:
+        return {self.balancer.tell(f"get weight shop/{name}").split()[0] for name in SERVERS if region in name}
 
     def leave(self, region: str, mode: str) -> None:
         self.cluster.baton("run", "start", "shop-leave", "--param", f"from={region}", "--mode", mode, "--wait")
@@ -132,3 +136,41 @@ def drilled(shop: Shop) -> None:
     wait_for("the first stage", lambda: "is inactive in east" in shop.cluster.baton("run", "events", "shop-leave-1"))
     shop.cluster.baton("service", "move", "shop", "--from", "east", "--mode", "ungraceful", "--wait")
     assert shop.serving() == {"app-west-a", "app-west-b"}, shop.serving()
+
+
+@group.trial(suite=Suite.TEST)
+def lost_balancer(shop: Shop) -> None:
+    balancers = f"--param=balancers=/run/gone.sock,{shop.balancer.socket}"
+    shop.cluster.baton("run", "start", "shop-leave", "--param=from=east", balancers, "--mode=graceful", "--wait")
+    assert shop.serving() == {"app-west-a", "app-west-b"}, shop.serving()
+    shop.cluster.baton("run", "start", "shop-return", "--param=to=east", balancers, "--wait")
+    wait_for("all servers", lambda: shop.serving() == set(SERVERS))
+
+
+@group.trial(suite=Suite.TEST)
+def canceled_return(shop: Shop) -> None:
+    """The region keeps its share, until a move takes that away."""
+    shop.leave("east", "ungraceful")
+    name = shop.cluster.start("shop-return", "--param=to=east", "--param=watch=600", "--mode=graceful")
+    wait_for("the first stage", lambda: shop.cluster.steps(name)["watch-10"]["status"] == "running")
+    shop.cluster.baton("run", "cancel", name)
+    wait_for("the end", lambda: shop.cluster.json("run", "show", name)["status"] == "canceled")
+    assert shop.weights("east") == {"10"}, shop.weights("east")
+    assert "it undoes" in shop.cluster.baton("service", "move", "--from", "east", "--dry-run")
+    shop.cluster.baton("service", "move", "--from", "east", "--wait")
+    assert shop.serving() == {"app-west-a", "app-west-b"}, shop.serving()
+
+
+@group.trial()
+def sick_during_drill(shop: Shop) -> None:
+    """The undo of a drill leaves a region out that has fallen sick meanwhile, and returns it once it is well."""
+    for client in range(CLIENTS):
+        threading.Thread(target=shop.browse, args=(client,), daemon=True).start()
+    shop.cluster.baton("run", "start", "shop-leave", "--drill", "--param=from=east", "--param=watch=2", "--mode=graceful", "--wait")
+    shop.servers.tell(f"add acl {ROOT}/sick east1; add acl {ROOT}/sick east2")
+    shop.cluster.baton("run", "undo", "shop-leave-1")
+    wait_for("the question", lambda: shop.cluster.json("run", "show", "shop-leave-1")["status"] == "stuck")
+    assert shop.serving() == {"app-west-a", "app-west-b"}, shop.serving()
+    shop.servers.tell(f"clear acl {ROOT}/sick")
+    shop.cluster.baton("run", "retry", "shop-leave-1", "try-return")
+    wait_for("all servers", lambda: shop.serving() == set(SERVERS) and shop.weights("east") == {"1"})

@@ -194,9 +194,12 @@ async fn renew(shared: &Arc<Shared>, config: &Config) {
             let (misses_leader, answers) = (side.misses_leader(), Arc::default());
             renewals.insert(service.clone(), Renewal { report, timer, peers, answers, misses_leader });
         }
-        sources.ask(&renewals);
-        sleep(MIN_RENEW_INTERVAL).await;
-        let _ = timeout(RENEW_INTERVAL - MIN_RENEW_INTERVAL, shared.news.notified()).await;
+        // Each request renews all services, whichever has the news.
+        let rest =
+            (MIN_RENEW_INTERVAL * u32::try_from(renewals.len()).unwrap_or(u32::MAX)).min(RENEW_INTERVAL / 4);
+        sources.ask(renewals);
+        sleep(rest).await;
+        let _ = timeout(RENEW_INTERVAL - rest, shared.news.notified()).await;
     }
 }
 

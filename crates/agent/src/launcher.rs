@@ -158,12 +158,22 @@ impl Launcher {
 
     /// Starts a supervisor. It gets the attempt's lock as its standard input, so the attempt stays locked even if this
     /// agent dies at any moment.
-    pub(crate) fn launch(&self, attempt: &AttemptDir, assignment: &Assignment) -> io::Result<Child> {
+    fn launch(&self, attempt: &AttemptDir, assignment: &Assignment) -> io::Result<Child> {
+        let mut command = self.supervisor_command(attempt, assignment)?;
+        attempt.create()?;
+        command.stdin(attempt.assign(assignment)?).stderr(attempt.create_log()?).spawn()
+    }
+
+    pub(crate) fn supervisor_command(
+        &self,
+        attempt: &AttemptDir,
+        assignment: &Assignment,
+    ) -> io::Result<Command> {
         let Settings { agent, home, supervisor, .. } = &*self.settings;
         let (program, arguments) =
             supervisor.split_first().ok_or_else(|| io::Error::other("no program is configured"))?;
-        attempt.create()?;
-        Command::new(program)
+        let mut command = Command::new(program);
+        command
             .arg0("baton")
             .args(arguments)
             .arg(attempt.path())
@@ -172,10 +182,8 @@ impl Launcher {
             .env("BATON_TOKEN", assignment.key.token.to_string())
             .envs(open_files::first_limit().map(|limit| (open_files::VARIABLE, limit.to_string())))
             .env_remove("NOTIFY_SOCKET")
-            .stdin(attempt.assign(assignment)?)
-            .stdout(Stdio::null())
-            .stderr(attempt.create_log()?)
-            .spawn()
+            .stdout(Stdio::null());
+        Ok(command)
     }
 
     /// If the step has `lasts`: waits until its process is ready or its supervisor is gone, and reports the former.

@@ -1,6 +1,8 @@
 //! Queries: single actions that the leader wants run outside of any run. A query has a supervisor like an attempt, but
 //! its directory is `queries/ID`, the journal does not record it, and it takes no slot.
 
+mod supervisors;
+
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,6 +11,7 @@ use std::thread;
 
 use tokio::sync::{Semaphore, oneshot};
 
+use self::supervisors::Supervisors;
 use crate::attempt::{Action, Assignment, Key, Outcome, QUERY_TOKEN, Report};
 use crate::attempt_dir::AttemptDir;
 use crate::launcher::Launcher;
@@ -24,10 +27,12 @@ const MAX_RUNNING: usize = 64;
 const MAX_MESSAGE_CHARS: usize = 300;
 
 /// Runs the queries of an agent.
+#[derive(Clone)]
 pub(crate) struct Queries {
     folder: PathBuf,
     launcher: Launcher,
     permits: Arc<Semaphore>,
+    supervisors: Arc<Supervisors>,
 }
 
 impl Queries {
@@ -35,13 +40,18 @@ impl Queries {
     pub(crate) fn new(home: &Path, launcher: Launcher) -> Queries {
         let folder = home.join(DIRECTORY);
         let _ = fs::remove_dir_all(&folder);
-        Queries { folder, launcher, permits: Arc::new(Semaphore::new(MAX_RUNNING)) }
+        Queries {
+            folder,
+            launcher,
+            permits: Arc::new(Semaphore::new(MAX_RUNNING)),
+            supervisors: Arc::default(),
+        }
     }
 
     /// The same with a limit of its own, so that neither holds up the other.
     pub(crate) fn with_own_limit(&self) -> Queries {
         let permits = Arc::new(Semaphore::new(MAX_RUNNING));
-        Queries { folder: self.folder.clone(), launcher: self.launcher.clone(), permits }
+        Queries { permits, ..self.clone() }
     }
 
     /// Runs a query on a thread of its own. If there is no thread, the leader gets no answer.
@@ -76,9 +86,14 @@ impl Queries {
         let Ok(permit) = Arc::clone(&self.permits).try_acquire_owned() else {
             return answer(Report::bare(query.key, Outcome::NotStarted, "too many checks are running"));
         };
-        let launcher = self.launcher.clone();
+        let (launcher, supervisors) = (self.launcher.clone(), Arc::clone(&self.supervisors));
         let task = move || {
-            let report = run(&launcher, &directory, query);
+            let ended = supervisors.run(&launcher, &directory, &query);
+            let report = directory.exit().unwrap_or_else(|| {
+                let cause =
+                    ended.err().map_or_else(|| "it left no result".to_owned(), |error| error.to_string());
+                Report::bare(query.key, Outcome::Failed, format!("its supervisor failed: {cause}"))
+            });
             // The next start of the agent removes what is left.
             let _ = directory.remove();
             drop(permit);
@@ -88,17 +103,6 @@ impl Queries {
             tracing::warn!(%error, "cannot start a thread for a check");
         }
     }
-}
-
-fn run(launcher: &Launcher, directory: &AttemptDir, query: Assignment) -> Report {
-    let ended = launcher.launch(directory, &query).and_then(|mut supervisor| supervisor.wait());
-    directory.exit().unwrap_or_else(|| {
-        let cause = match ended {
-            Ok(status) => directory.read_log().unwrap_or_else(|| status.to_string()),
-            Err(error) => error.to_string(),
-        };
-        Report::bare(query.key, Outcome::Failed, format!("its supervisor failed: {cause}"))
-    })
 }
 
 /// The assignment for the supervisor of a query. It is not idempotent, so that only its timeout ends it.

@@ -15,9 +15,11 @@ mod tail;
 mod tree;
 mod watch;
 
+use std::ffi::OsStr;
 use std::fs::File;
-use std::io;
+use std::io::{self, BufRead, BufReader, Write};
 use std::os::fd::AsFd;
+use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::process::ExitCode;
@@ -50,17 +52,18 @@ pub fn supervise(attempt: &Path) -> ExitCode {
 
 fn run(attempt: &AttemptDir) -> io::Result<()> {
     crate::os::open_files::restore();
-    let lock = take_lock(attempt)?;
+    let inherited = File::from(io::stdin().as_fd().try_clone_to_owned()?);
+    rustix::stdio::dup2_stdin(File::open("/dev/null")?)?;
+    if attempt.assignment().is_ok_and(|assignment| assignment.is_query()) {
+        return run_queries(attempt.clone(), inherited);
+    }
+    let lock = take_lock(attempt, inherited)?;
     if attempt.has_tombstone() || attempt.exit().is_some() {
         return Err(io::Error::other("the attempt is over"));
     }
     let mut watch = Watch::new(attempt.clone())?;
     let end = watch.perform();
     let report = watch.build_report(&end);
-    if watch.assignment.is_query() {
-        // Only the agent that waits for this process reads the record, so it needs no sync.
-        return attempt.write_exit(&report);
-    }
     // Without `executing` the action never started. The agent sees that without an exit record.
     write_exit(attempt, &report, if watch.is_marked_executing { MAX_RETRIES } else { 0 })?;
     watch.release_daemons();
@@ -72,13 +75,31 @@ fn run(attempt: &AttemptDir) -> io::Result<()> {
     synced
 }
 
+/// Runs one query after another for the agent at the other end of the socket: see `query::supervisors`.
+fn run_queries(mut query: AttemptDir, socket: File) -> io::Result<()> {
+    let mut socket = BufReader::new(socket);
+    loop {
+        let mut watch = Watch::new(query.clone())?;
+        let end = watch.perform();
+        // Only the agent that waits for it reads the record, so it needs no sync.
+        query.write_exit(&watch.build_report(&end))?;
+        drop(watch);
+        // A process that is left would count as one of the next query.
+        if signals::has_children() {
+            return Ok(());
+        }
+        let mut next = Vec::new();
+        socket.get_ref().write_all(&[0])?;
+        socket.read_until(0, &mut next)?;
+        let Some(path) = next.strip_suffix(&[0]) else { return Ok(()) };
+        query = AttemptDir::at(Path::new(OsStr::from_bytes(path)));
+    }
+}
+
 /// The agent passes the lock as standard input, so that the supervisor has it from the start. A supervisor that a
 /// person starts takes the lock itself.
-fn take_lock(attempt: &AttemptDir) -> io::Result<File> {
+fn take_lock(attempt: &AttemptDir, inherited: File) -> io::Result<File> {
     let own = attempt.lock_file()?;
-    let inherited = File::from(io::stdin().as_fd().try_clone_to_owned()?);
-    let null = File::open("/dev/null")?;
-    rustix::stdio::dup2_stdin(&null)?;
     let (a, b) = (own.metadata()?, inherited.metadata()?);
     let same = (a.dev(), a.ino()) == (b.dev(), b.ino());
     let lock = if same { inherited } else { own };

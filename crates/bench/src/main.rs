@@ -93,6 +93,9 @@ struct BenchArgs {
     /// Services of the part `region`
     #[arg(long, value_name = "N,…", value_delimiter = ',', default_value = "20,200,1000", value_parser = at_least_one)]
     services: Vec<usize>,
+    /// Managed services of the part `region`
+    #[arg(long, value_name = "N,…", value_delimiter = ',', default_value = "200,500", value_parser = at_least_one)]
+    managed_services: Vec<usize>,
     /// Agents of the part `agents`
     #[arg(long, value_name = "N", default_value_t = 10_000, value_parser = at_least_one)]
     agents: usize,
@@ -114,6 +117,9 @@ struct BenchArgs {
     /// Run simulated agents instead of measuring
     #[arg(long, hide = true)]
     crowd: Option<String>,
+    /// Play one round with this many managed services, in a network namespace that is made for it
+    #[arg(long, hide = true)]
+    managed: Option<usize>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -138,8 +144,10 @@ enum Part {
     Agents,
     /// What certificates cost
     Secured,
-    /// The services of a lost region, beside xargs
+    /// The services of a lost region: with handwritten plans beside xargs, and managed ones
     Region,
+    /// Only the managed ones
+    Managed,
     /// Regions that are far apart
     Wan,
 }
@@ -158,6 +166,7 @@ impl Part {
             Part::Agents => agents::measure(bench, report).await,
             Part::Secured => secured::measure(bench, report).await,
             Part::Region => region::measure(bench, report).await,
+            Part::Managed => region::measure_managed(bench, report),
             Part::Wan => wan::measure(bench, report).await,
         }
     }
@@ -178,12 +187,16 @@ async fn main() -> anyhow::Result<()> {
     for path in [&mut bench.binary, &mut bench.dir].into_iter().chain(&mut bench.config) {
         *path = path.canonicalize()?;
     }
+    if let Some(count) = bench.managed {
+        return region::play_managed(&bench, count).await;
+    }
     let mut report = Report::new(machine::describe(&bench.dir)?);
     if let Some(program) = &bench.against {
         let other = BenchArgs { binary: program.canonicalize()?, ..bench.clone() };
         against::measure(&bench, &other, &mut report).await?;
     } else {
-        let is_wanted = |part: &&Part| bench.only.is_empty() || bench.only.contains(part);
+        let is_wanted =
+            |part: &&Part| bench.only.is_empty() && **part != Part::Managed || bench.only.contains(part);
         for part in Part::value_variants().iter().filter(is_wanted) {
             part.measure(&bench, &mut report).await?;
         }

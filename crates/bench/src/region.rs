@@ -1,5 +1,7 @@
-//! Loses a region with many services, and moves them with one decision.
+//! Loses a region with many services. One decision moves those with handwritten plans, and `managed` has those that need none.
 
+mod hosts;
+mod managed;
 mod services;
 
 use std::time::{Duration, Instant};
@@ -10,6 +12,7 @@ use baton_client::{Client, MoveOptions};
 use rustix::process::Signal;
 use tokio::time::sleep;
 
+pub(crate) use self::managed::{measure as measure_managed, play as play_managed};
 use self::services::Services;
 use crate::BenchArgs;
 use crate::local_cluster::LocalCluster;
@@ -42,7 +45,7 @@ pub(crate) async fn measure(bench: &BenchArgs, report: &mut Report) -> anyhow::R
             play(bench, report, *count, variant).await?;
         }
     }
-    Ok(())
+    measure_managed(bench, report)
 }
 
 async fn play(bench: &BenchArgs, report: &mut Report, count: usize, variant: Variant) -> anyhow::Result<()> {

@@ -1,7 +1,6 @@
 //! A cluster in three distant regions, with a coordinator and an agent in each. Every connection between regions passes
 //! through a delaying proxy.
 
-use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -10,7 +9,7 @@ use baton_client::Client;
 use crate::BenchArgs;
 use crate::delay::DelayProxy;
 use crate::plans::REGIONS;
-use crate::process::{Process, free_addresses};
+use crate::process::{BatonProcess, Process, free_addresses};
 use crate::requests::StatusPoll;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -24,13 +23,6 @@ pub(crate) struct WanCluster {
     _agents: Vec<BatonProcess>,
     _proxies: Vec<DelayProxy>,
     _dir: tempfile::TempDir,
-}
-
-/// A coordinator or an agent.
-struct BatonProcess {
-    command: Vec<String>,
-    log: PathBuf,
-    process: Process,
 }
 
 impl WanCluster {
@@ -68,13 +60,13 @@ impl WanCluster {
             if let Some(file) = &bench.config {
                 flags.extend(["--config", file.to_str().context("the configuration's path is not UTF-8")?]);
             }
-            coordinators.push(BatonProcess::start(bench, dir.path(), "server", region, &flags)?);
+            coordinators.push(BatonProcess::start(bench, dir.path(), ("server", region), region, &flags)?);
             let of = |other: usize| {
                 if other == number { &direct_addresses[other] } else { &proxies[other].address }
             };
             let servers = (0..REGIONS.len()).map(|other| of(other).as_str()).collect::<Vec<_>>().join(",");
             let flags = ["--name", *region, "--servers", &servers];
-            agents.push(BatonProcess::start(bench, dir.path(), "agent", region, &flags)?);
+            agents.push(BatonProcess::start(bench, dir.path(), ("agent", region), region, &flags)?);
         }
         let cluster =
             WanCluster { coordinators, direct_addresses, _agents: agents, _proxies: proxies, _dir: dir };
@@ -128,22 +120,4 @@ impl WanCluster {
 /// The position of the coordinator with this id.
 fn index_of(id: u64) -> anyhow::Result<usize> {
     (1..).take(REGIONS.len()).position(|own| own == id).context("no such coordinator")
-}
-
-impl BatonProcess {
-    fn start(
-        bench: &BenchArgs,
-        dir: &Path,
-        kind: &str,
-        region: &str,
-        flags: &[&str],
-    ) -> anyhow::Result<BatonProcess> {
-        let data = dir.join(format!("{kind}-{region}"));
-        let log = data.with_extension("log");
-        let baton = bench.binary.display().to_string();
-        let mut command = vec![baton, kind.into(), "--region".into(), region.into()];
-        command.extend(["--data-dir".into(), data.display().to_string()]);
-        command.extend(flags.iter().map(|flag| (*flag).to_owned()));
-        Ok(BatonProcess { process: Process::spawn_baton(&command, &log)?, command, log })
-    }
 }

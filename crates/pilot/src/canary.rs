@@ -80,7 +80,8 @@ impl<'a> Results<'a> {
     }
 
     /// One problem for each sender that fails. One that has never succeeded calls a person only if all fail.
-    pub(crate) fn findings(&self, now_ms: u64) -> Vec<Finding> {
+    /// A failure counts only from `from_ms` on, because a side that has just come back could not have answered earlier.
+    pub(crate) fn findings(&self, from_ms: u64, now_ms: u64) -> Vec<Finding> {
         let name = self.name;
         let of_failure = |(CanaryResult { sender, side, .. }, failure): (&CanaryResult, &CanaryFailure)| {
             let has_worked = self.record.worked.contains_key(sender);
@@ -92,7 +93,7 @@ impl<'a> Results<'a> {
                 ),
             };
             let needs_person =
-                (has_worked || !self.has_success()) && now_ms >= failure.since_ms + PATIENCE_MS;
+                (has_worked || !self.has_success()) && now_ms >= failure.since_ms.max(from_ms) + PATIENCE_MS;
             finding(needs_person, text, format!("baton service show {name}"))
         };
         let relapses = self.record.keeps_relapsing(now_ms).then(|| {

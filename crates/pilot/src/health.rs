@@ -75,7 +75,7 @@ impl<'a> Judged<'a> {
     /// The page about the canary of a service with handwritten plans. A managed service has its own questions.
     pub(crate) fn canary_page(&self) -> Option<String> {
         let Judged::Handwritten(one) = self else { return None };
-        let finding = one.canary.findings(one.now_ms).into_iter().find(|finding| finding.needs_person)?;
+        let finding = one.canary.findings(0, one.now_ms).into_iter().find(|finding| finding.needs_person)?;
         (!one.state.is_attended(one.name)).then_some(finding.question.text)
     }
 
@@ -84,7 +84,7 @@ impl<'a> Judged<'a> {
         match self {
             Judged::Managed(facts) => problems::find(facts),
             Judged::Handwritten(Handwritten { state, canary, now_ms, .. }) => {
-                canary.findings(*now_ms).into_iter().chain(canary.absence(state)).collect()
+                canary.findings(0, *now_ms).into_iter().chain(canary.absence(state)).collect()
             }
         }
     }

@@ -91,7 +91,8 @@ pub(crate) fn find(facts: &Facts<'_>) -> Vec<Finding> {
         all.extend(of_sides(facts, facts.others().filter(|_| facts.serves() == Some(true)), no_successor));
         all.extend(while_serving(facts));
         if facts.serves() != Some(false) && !facts.fails_clients() {
-            all.extend(facts.canary.findings(facts.now_ms));
+            let writer = facts.side(facts.writer);
+            all.extend(facts.canary.findings(writer.since_ms.max(writer.changed_ms), facts.now_ms));
         }
         all.extend(facts.canary.absence(facts.state));
     }

@@ -25,9 +25,18 @@ pub fn due_sides<'a>(state: &'a State, name: &str, now: Stamp) -> Vec<&'a str> {
         && !service.file.is_active_active()
         && (!is_repeating || facts.moving().is_some())
         && changes.max().is_some_and(|ms| facts.now_ms < ms + QUICK_FOR_MS);
+    // A lost region must not make the hosts of all its services busy.
+    let has_news = |region: &str| match service.has_agent(facts.writer) {
+        true => !facts.is_sound() || facts.others().any(|other| service.has_agent(other)),
+        false => {
+            facts.writer.is_empty()
+                || service.obstacle(region).is_some()
+                || !facts.has_data() && facts.moving().is_some()
+        }
+    };
     let is_due = |region: &&str| {
         let side = facts.side(region);
-        let due_ms = match is_quick && side.failure.is_none() {
+        let due_ms = match is_quick && side.failure.is_none() && has_news(region) {
             _ if !side.is_current() => side.changed_ms + 1,
             true => side.answered_ms + QUICK_INTERVAL_MS,
             false => (side.asked_ms + service.file.interval_ms).max(side.answered_ms + QUICK_INTERVAL_MS),

@@ -2,6 +2,11 @@
 # The `ready` of this version also checks plans that were registered without these two parameters.
 regions=${BATON_PARAM_REGIONS-} grace=${BATON_PARAM_GRACE-30}
 require_plain_words "$@" "$regions"
+if [ "${BATON_PARAM_SKIP_SILENT-}/$6" = true/do ]; then
+  answering=$(answering_balancers "$1") || exit 75
+  shift
+  set -- "$answering" "$@"
+fi
 [ -z "${BATON_PROGRAM-}" ] || exec "$BATON_PROGRAM" haproxy-shift "$@" "$regions" "$grace"
 
 # The rest is for agents before 0.5, and moves a single server.

@@ -33,6 +33,7 @@ spec:
     percent: {type: integer, min: 0, max: 100, description: "Its share from now on."}
     before: {type: integer, min: 0, max: 100, default: "100", description: "Its share until now."}
     all: {type: boolean, default: "true", description: "Whether all balancers must answer. If not, one is enough, and the others stay as they are."}
+    skip-silent: {type: boolean, default: "false", description: "Whether a balancer that does not answer is left out. One must answer."}
     regions: {type: list, pattern: "[a-z0-9-]+", default: "", description: "All regions of the backend."}
     grace: {type: integer, min: 0, max: 90, default: "30", description: "With `regions`: how many seconds connections get to end, and servers to become healthy."}
   idempotent: true

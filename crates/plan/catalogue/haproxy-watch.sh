@@ -1,8 +1,9 @@
 . ./prelude.sh
 require_plain_words "$@"
-balancers=$(printf %s "$1" | tr , ' ') backend=$2 only=$3 except=$4 seconds=$5 limit=$6 regions=$7
+balancers=$1 backend=$2 only=$3 except=$4 seconds=$5 limit=$6 regions=$7
+leave_out_silent() { [ "${BATON_PARAM_SKIP_SILENT-}" != true ] || balancers=$(answering_balancers "$balancers"); }
 look() {
-  for one in $balancers; do
+  for one in $(printf %s "$balancers" | tr , ' '); do
     each_server "$one" "$backend" '
       only != "" ? region == only : region != except && !out && !backup && weight > 0 {
         count++; printf "%s %s %s %s %d %d %.0f %.0f\n", at, pid, name, region == "" ? name : region, up, failed_check, requests, errors
@@ -11,7 +12,7 @@ look() {
     ' -v only="$only" -v except="$except" || return
   done
 }
-first=$(look) || exit 1
+leave_out_silent && first=$(look) || exit 1
 now=$first left=$seconds restarts=0
 while :; do
   printf '%s\n' "$first" now "$now" | awk -v limit="$limit" -v left="$left" '
@@ -45,5 +46,5 @@ while :; do
   sleep 1
   left=$((left - 1))
   # A reload can close a connection.
-  now=$(look) || now=$(look) || exit 1
+  now=$(look) || { leave_out_silent && now=$(look); } || exit 1
 done

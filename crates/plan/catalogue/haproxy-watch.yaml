@@ -24,6 +24,7 @@ spec:
     except: {type: string, pattern: "[A-Za-z0-9_.:-]*", default: "", description: "A server that is not watched."}
     seconds: {type: integer, min: 0, max: 1500, default: "30", description: "For how long."}
     max-errors: {type: string, pattern: '100|[0-9]{1,2}(\.[0-9]+)?', default: "1", description: "How many errors a server may have in that time, in percent of its requests."}
+    skip-silent: {type: boolean, default: "false", description: "Whether a balancer that does not answer is left out. One must answer."}
     regions: {type: list, pattern: "[a-z0-9-]+", default: "", description: "All regions of the backend."}
   idempotent: true
   command:

@@ -360,3 +360,27 @@ each_server() {
         if (tolower(name) "-" ~ "(^|[-_.:])" listed[i] (listed[i] ~ /[0-9]$/ ? "[^0-9]" : "[^a-z]") && length(listed[i]) > length(region)) region = listed[i]
     }'"$program"
 }
+
+answering_balancers() {
+  found=$(for one in $(printf %s "$1" | tr , ' '); do
+    [ -n "$(tell_balancer "$one" 'show info' 2>/dev/null)" ] && printf '%s,' "$one" || echo "$one does not answer, and is left out" >&2
+  done)
+  [ -n "$found" ] && printf %s "${found%,}" || { echo "no balancer answers" >&2; return 1; }
+}
+
+# Prints how much the counters of each server of the backend $2 grow at the balancer $1 in $3 seconds.
+counter_growth() {
+  count() { each_server "$1" "$2" 'region != "" { printf "%s %s %.0f %.0f\n", name, region, requests, errors }'; }
+  { count "$1" "$2" && sleep "$3" && count "$1" "$2"; } | awk '$1 in all && $3 >= all[$1] { print $2, $3 - all[$1], $4 - bad[$1] } { all[$1] = $3; bad[$1] = $4 }'
+}
+
+# Succeeds if more than $5 percent of the requests of the region $4 fail within $3 seconds, and another region does clearly better.
+fails_requests() {
+  for one in $(echo "$1" | tr , ' '); do counter_growth "$one" "$2" "$3" & done | awk -v own="$4" -v limit="$5" '
+    { all[$1] += $2; bad[$1] += $3 }
+    END {
+      if (bad[own] < 3 || bad[own] * 100 <= limit * all[own]) exit 1
+      for (other in all) if (3 * bad[other] * all[own] < bad[own] * all[other]) exit 0
+      exit 1
+    }'
+}

@@ -53,9 +53,10 @@ fn check_servers(shared: &Shared, senders: &mut Senders) -> anyhow::Result<()> {
     let protected = BTreeSet::from_iter(shared.sides().values().flat_map(Side::protected).copied());
     let watched: BTreeMap<String, BTreeSet<SocketAddr>> =
         shared.sides().iter().map(|(service, side)| (service.clone(), side.watched())).collect();
+    let listeners =
+        connections::list_listeners().context("cannot list the listeners; load the module tcp_diag")?;
     for (service, ports) in watched {
-        let coverage = judge_coverage(&ports, &protected, &processes)
-            .context("cannot list the listeners; load the module tcp_diag")?;
+        let coverage = judge_coverage(&ports, &protected, &listeners, &processes);
         if shared.sides().get_mut(&service).is_some_and(|side| side.note_coverage(coverage)) {
             shared.news.notify_one();
         }

@@ -40,9 +40,9 @@ pub(super) async fn find_unserved(wanted: BTreeSet<SocketAddr>) -> io::Result<BT
 pub(super) fn judge_coverage(
     ports: &BTreeSet<SocketAddr>,
     protected: &BTreeSet<SocketAddr>,
+    listeners: &[Connection],
     processes: &[Process],
-) -> io::Result<Coverage> {
-    let listeners = list_listeners()?;
+) -> Coverage {
     let mut coverage = Coverage::Complete;
     for port in ports {
         let Some(own) = listeners.iter().find(|listener| serves(listener, port)) else {
@@ -50,13 +50,13 @@ pub(super) fn judge_coverage(
             if std::net::TcpStream::connect_timeout(&target(*port), CONNECT_TIMEOUT).is_ok()
                 && !find_unlisted([*port].into()).is_empty()
             {
-                return Ok(Coverage::Forwarded(*port));
+                return Coverage::Forwarded(*port);
             }
             coverage = Coverage::Unknown;
             continue;
         };
         if processes.iter().any(|process| process.user == own.user && process.publishes(port.port())) {
-            return Ok(Coverage::Forwarded(*port));
+            return Coverage::Forwarded(*port);
         }
         let missed = listeners.iter().find(|other| {
             other.local.port() == port.port()
@@ -64,10 +64,10 @@ pub(super) fn judge_coverage(
                 && (serves(other, port) || may_be_one_server(own, other, processes))
         });
         if let Some(missed) = missed {
-            return Ok(Coverage::Misses(missed.local));
+            return Coverage::Misses(missed.local);
         }
     }
-    Ok(coverage)
+    coverage
 }
 
 fn may_be_one_server(own: &Connection, other: &Connection, processes: &[Process]) -> bool {
@@ -109,7 +109,7 @@ mod tests {
         let other = SocketAddr::from(([127, 0, 0, 8], own.port()));
         let judge = |protected: &[SocketAddr]| {
             let protected = BTreeSet::from_iter(protected.iter().copied());
-            judge_coverage(&[own].into(), &protected, &processes::list().unwrap()).unwrap()
+            judge_coverage(&[own].into(), &protected, &list_listeners().unwrap(), &processes::list().unwrap())
         };
         assert_eq!(judge(&[own]), Coverage::Complete);
         let _second = TcpListener::bind(other).unwrap();

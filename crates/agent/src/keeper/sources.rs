@@ -19,8 +19,10 @@ use super::{RENEW_INTERVAL, Shared, log_failure};
 
 /// After this time, the timer of a request is used again.
 pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
+/// So many of the largest reports fit into a request that another keeper accepts.
+const SERVICES_PER_REQUEST: usize = 8;
 
-/// One request for one service.
+/// The part of one service in a request.
 #[derive(Clone)]
 pub(super) struct Renewal {
     pub(super) report: Report,
@@ -28,6 +30,12 @@ pub(super) struct Renewal {
     pub(super) peers: Vec<KeeperId>,
     pub(super) answers: Arc<Mutex<Answers>>,
     pub(super) misses_leader: bool,
+}
+
+/// One request for several services.
+struct Request {
+    renewals: BTreeMap<String, Renewal>,
+    message: RenewLeasesRequest,
 }
 
 /// The connection to one source.
@@ -54,23 +62,30 @@ impl Sources {
     }
 
     /// Sends the requests, by service. Their answers are handled whenever they come.
-    pub(super) fn ask(&mut self, renewals: &BTreeMap<String, Renewal>) {
-        let mut known = std::mem::take(&mut self.peers);
-        for (service, renewal) in renewals {
+    pub(super) fn ask(&mut self, renewals: BTreeMap<String, Renewal>) {
+        let (mut known, mut by_peer) = (std::mem::take(&mut self.peers), BTreeMap::<_, Vec<_>>::new());
+        for (service, renewal) in &renewals {
             for peer in &renewal.peers {
                 let key = (peer.address.clone(), peer.name.clone());
                 let link = self.peers.get(&key).cloned().or_else(|| known.remove(&key));
                 let connect = || self.connect(&peer.address, |tls, to| tls.connect_to_agent(to, &peer.name));
                 let Some(link) = link.or_else(connect) else { continue };
-                self.peers.insert(key, Arc::clone(&link));
+                self.peers.insert(key.clone(), link);
                 let mut renewal = renewal.clone();
                 renewal.report.addressee = Some(peer.region.clone());
-                tokio::spawn(ask(Arc::clone(&self.shared), link, [(service.clone(), renewal)].into()));
+                by_peer.entry(key).or_default().push((service.clone(), renewal));
+            }
+        }
+        for (key, own) in by_peer {
+            for some in own.chunks(SERVICES_PER_REQUEST) {
+                let (link, some) = (Arc::clone(&self.peers[&key]), some.iter().cloned().collect());
+                tokio::spawn(ask(Arc::clone(&self.shared), link, Request::of(some)));
             }
         }
         self.follow_members();
+        let request = Request::of(renewals);
         for (link, _) in self.coordinators.values() {
-            tokio::spawn(ask(Arc::clone(&self.shared), Arc::clone(link), renewals.clone()));
+            tokio::spawn(ask(Arc::clone(&self.shared), Arc::clone(link), Arc::clone(&request)));
         }
     }
 
@@ -111,15 +126,22 @@ impl Sources {
     }
 }
 
-async fn ask(shared: Arc<Shared>, link: Arc<Link>, renewals: BTreeMap<String, Renewal>) {
-    let encode = |(service, renewal): (&String, &Renewal)| {
-        Some((service.clone(), serde_json::to_string(&renewal.report).ok()?))
-    };
-    let request = RenewLeasesRequest {
-        reports: renewals.iter().filter_map(encode).collect(),
-        forward: renewals.values().any(|renewal| renewal.misses_leader),
-    };
-    let answer = timeout(ANSWER_TIMEOUT, link.client.clone().renew_leases(request)).await;
+impl Request {
+    fn of(renewals: BTreeMap<String, Renewal>) -> Arc<Request> {
+        let encode = |(service, renewal): (&String, &Renewal)| {
+            Some((service.clone(), serde_json::to_string(&renewal.report).ok()?))
+        };
+        let message = RenewLeasesRequest {
+            reports: renewals.iter().filter_map(encode).collect(),
+            forward: renewals.values().any(|renewal| renewal.misses_leader),
+        };
+        Arc::new(Request { renewals, message })
+    }
+}
+
+async fn ask(shared: Arc<Shared>, link: Arc<Link>, request: Arc<Request>) {
+    let Request { renewals, message } = &*request;
+    let answer = timeout(ANSWER_TIMEOUT, link.client.clone().renew_leases(message.clone())).await;
     let answer = answer
         .map_err(|_| "no answer".to_owned())
         .and_then(|answer| answer.map_err(|status| root_cause(&status)));

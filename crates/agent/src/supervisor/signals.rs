@@ -17,6 +17,12 @@ pub(super) fn reap(main: Option<Pid>) -> Option<WaitStatus> {
     found
 }
 
+/// Whether a child is left after those that have exited are reaped.
+pub(super) fn has_children() -> bool {
+    reap(None);
+    !matches!(wait(WaitOptions::NOHANG), Err(rustix::io::Errno::CHILD))
+}
+
 /// Blocks both signals, and returns a descriptor that becomes readable when one of them arrives.
 pub(super) fn listen() -> io::Result<OwnedFd> {
     let set = block_only(&[libc::SIGCHLD, libc::SIGTERM])?;

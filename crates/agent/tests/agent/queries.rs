@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use baton_api::{Action, Native, Outcome, Query, QueryAnswer, action, to_agent};
 
-use crate::bench::{Bench, command, wait_for, wait_until};
+use crate::bench::{Bench, command, is_alive, kill, wait_for, wait_until};
 
 /// Sends the query until the agent, which needs a lease for it, has started it. A query is lost with its session.
 async fn query(bench: &Bench, action: action::Action, purpose: &str, timeout_ms: u64) -> QueryAnswer {
@@ -77,4 +77,28 @@ async fn the_output_of_a_query_does_not_pile_up_in_its_supervisor() {
         r#"head -c 128M /dev/zero; awk '/VmHWM/ { print "kib=" $2 }' /proc/$PPID/status >> "$BATON_OUTPUT""#;
     let answer = query(&bench, shell(script), "ask", 60_000).await;
     assert!(answer.outputs["kib"].parse::<u32>().unwrap() < 64 << 10, "{:?}", answer.outputs);
+}
+
+#[tokio::test]
+async fn a_supervisor_takes_further_queries_unless_it_was_killed_or_a_process_is_left() {
+    let bench = Bench::start().await;
+    let supervisor_of = async |script: &str| {
+        let answer =
+            query(&bench, shell(&format!("echo pid=$PPID >$BATON_OUTPUT; {script}")), "perform", 60_000)
+                .await;
+        assert_eq!(answer.outcome(), Outcome::Succeeded, "{}", answer.message);
+        answer.outputs["pid"].parse::<i32>().unwrap()
+    };
+    // A query that is lost with its session can keep one busy.
+    let pids = [supervisor_of("").await, supervisor_of("").await, supervisor_of("").await];
+    let first = pids[2];
+    assert!(pids[..2].contains(&first) || pids[0] == pids[1], "{pids:?}");
+
+    kill(first);
+    let second = supervisor_of("sleep 600 >/dev/null 2>&1 & echo $! > $BATON_AGENT_HOME/left").await;
+    assert_ne!(second, first);
+    assert_ne!(supervisor_of("").await, second);
+    let left = fs::read_to_string(bench.data_dir().join("left")).unwrap().trim().parse().unwrap();
+    assert!(is_alive(left));
+    kill(left);
 }

@@ -41,11 +41,11 @@ pub(super) struct Services {
     delay: &'static str,
 }
 
-fn need_of(number: usize) -> Option<usize> {
+pub(super) fn need_of(number: usize) -> Option<usize> {
     (!number.is_multiple_of(TIERS)).then(|| number - 1)
 }
 
-fn document(kind: &str, name: &str, spec: &Value) -> String {
+pub(super) fn document(kind: &str, name: &str, spec: &Value) -> String {
     json!({"apiVersion": "baton/v1", "kind": kind, "metadata": {"name": name}, "spec": spec}).to_string()
 }
 
@@ -57,12 +57,22 @@ impl Services {
         Ok(Services { dir, count, delay: if is_slow { "sleep 0.1; " } else { "" } })
     }
 
-    pub(super) async fn register(&self, client: &Client) -> anyhow::Result<()> {
+    pub(super) fn dir(&self) -> &Path {
+        self.dir.path()
+    }
+
+    /// Lets an agent in west write each message to the file `messages`.
+    pub(super) async fn register_pager(&self, client: &Client) -> anyhow::Result<()> {
         let page = self.command(r#"echo "$BATON_PARAM_EVENT $BATON_PARAM_REASON" >> "$0/messages""#, 0);
         let spec = json!({"on": EVENTS, "region": "west", "command": page});
         client
             .register_automation("notification", &document("Notification", "oncall", &spec), &origin())
             .await?;
+        Ok(())
+    }
+
+    pub(super) async fn register(&self, client: &Client) -> anyhow::Result<()> {
+        self.register_pager(client).await?;
         stream::iter(0..self.count)
             .map(|number| self.register_one(client, number))
             .buffer_unordered(16)
@@ -120,7 +130,7 @@ impl Services {
         ]})
     }
 
-    fn command(&self, script: &str, number: usize) -> Value {
+    pub(super) fn command(&self, script: &str, number: usize) -> Value {
         json!(["sh", "-c", script, self.dir.path(), number.to_string()])
     }
 

@@ -68,7 +68,7 @@ pub(crate) async fn run(arguments: ApplyArgs) -> Result<Exit, Failure> {
     }
     let mut options = ApplyOptions::default();
     (options.set, options.prune, options.adopt, options.dry_run) = (set, prune, adopt, true);
-    let excluded = if prune { exclude.documents(&paths) } else { Vec::new() };
+    let excluded = if prune { exclude.documents(&paths)? } else { Vec::new() };
     if !excluded.is_empty() {
         let planned = client.apply(&files, &options, &origin).await?.documents;
         for document in planned.into_iter().filter(|document| document.change == DocumentChange::Deleted) {

@@ -26,20 +26,26 @@ fn parse_pattern(text: &str) -> Result<glob::Pattern, glob::PatternError> {
 
 impl ExcludeArgs {
     /// The words of each document that the flag leaves out, with its file. Such a file may be a template that is no YAML.
-    pub(crate) fn documents(&self, paths: &[String]) -> Vec<(String, BTreeSet<String>)> {
-        let list = |excluded| BTreeSet::from_iter(directory::expand(paths, excluded).unwrap_or_default());
+    pub(crate) fn documents(&self, paths: &[String]) -> Result<Vec<(String, BTreeSet<String>)>, Failure> {
+        let list = |excluded| {
+            directory::expand(paths, excluded).map(BTreeSet::from_iter).map_err(|failure| {
+                failure.hint(
+                    "--prune looks for documents in excluded folders too; name the other folders instead",
+                )
+            })
+        };
         let mut found = Vec::new();
         if self.exclude.is_empty() {
-            return found;
+            return Ok(found);
         }
-        for file in list(&[]).difference(&list(&self.exclude)) {
+        for file in list(&[])?.difference(&list(&self.exclude)?) {
             let text = String::from_utf8_lossy(&plan_file::read(file).unwrap_or_default()).into_owned();
             for part in split_documents(&text).iter().filter(|part| part.text.contains("baton/")) {
                 let words = part.text.split(|sign: char| !sign.is_alphanumeric() && sign != '-');
                 found.push((file.clone(), words.map(str::to_owned).collect()));
             }
         }
-        found
+        Ok(found)
     }
 }
 

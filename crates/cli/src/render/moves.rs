@@ -44,6 +44,9 @@ impl Data for MoveList {
                 let _ = writeln!(reasons, "{}: {}", one.service, printable(reason));
             }
         }
+        for warning in &self.warnings {
+            let _ = writeln!(reasons, "warning: {}", printable(warning));
+        }
         format!("{}\n{reasons}{}{}\n", table.text(), render_move_questions(self), format_move_counts(self))
     }
 

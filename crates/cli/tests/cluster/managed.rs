@@ -129,3 +129,34 @@ fn a_service_leaves_a_site_together_with_the_one_beside_it() {
     assert!(cluster.path("server-west").exists() && cluster.path("app-west").exists());
     assert!(!cluster.path("server-near").exists() && !cluster.path("app-near").exists());
 }
+
+#[test]
+fn the_services_of_a_lost_region_share_their_messages() {
+    let mut cluster = Cluster::start(&[("e1", "east"), ("w1", "west")], SHORT_LEASES);
+    let names = ["web0", "web1", "web2", "web3", "web4", "web5"];
+    for name in names {
+        let file =
+            service_file(&cluster).replace("automatic", "ask").replace("name: web", &format!("name: {name}"));
+        cluster.register("service", name, &file.replace("/server-", &format!("/{name}-")));
+    }
+    let all_have = |cluster: &Cluster, key: &str, value: Value| {
+        names.iter().all(|name| cluster.json(&["service", "show", name])[key] == value)
+    };
+    cluster.wait_until("the services", || all_have(&cluster, "health", json!("serving")));
+    let spec = format!(
+        "{{on: [needs_person, services_recovered], region: west, command: 'echo \"$BATON_PARAM_REASON|$BATON_PARAM_NEXT\" >> {}'}}",
+        cluster.file("pages")
+    );
+    let file =
+        format!("apiVersion: baton/v1\nkind: Notification\nmetadata: {{name: oncall}}\nspec: {spec}\n");
+    cluster.register("notification", "oncall", &file);
+
+    cluster.kill_server(1);
+    cluster.kill_agent("e1");
+    let told = |word: &str| cluster.witness("pages").iter().any(|page| page.contains(word));
+    cluster.wait_until("a message about each", || names.into_iter().all(told));
+    assert!(cluster.witness("pages").len() < names.len(), "{:?}", cluster.witness("pages"));
+    assert!(told("|baton service move --from east"), "{:?}", cluster.witness("pages"));
+    cluster.baton(&["service", "move", "--from", "east", "--wait"]).success();
+    cluster.wait_until("the end", || told("all services that the loss of east has stopped serve again"));
+}

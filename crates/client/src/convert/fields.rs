@@ -60,7 +60,7 @@ views! {
     }
 
     // Moves
-    MoveList => MoveList { moves, lost_regions, offers, revision }
+    MoveList => MoveList { moves, lost_regions, offers, revision, warnings }
     MoveView => Move {
         service, tier, plan, from, to, mode, status, run, reason, steps, steps_done, forecast_ms, loss, questions,
     }

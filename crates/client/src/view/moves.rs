@@ -18,6 +18,8 @@ pub struct MoveList {
     pub offers: Vec<String>,
     /// The log index of this state.
     pub revision: u64,
+    /// In the answer to a request: the services that will run in another region than one that they need.
+    pub warnings: Vec<String>,
 }
 
 /// One move of one service.

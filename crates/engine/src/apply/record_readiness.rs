@@ -46,7 +46,7 @@ impl State {
                 next: problem.next.clone(),
                 ..NotificationMessage::of(NotificationEvent::NotReady, &format!("{plan}/{}", at.index))
             };
-            self.notify(at, &message);
+            self.notify(at, &message.with_subject(plan, "baton ready"));
         }
         Ok(Answer::Done)
     }

@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use crate::log::{Moment, Signal};
 use crate::plans::kind::PlanKind;
 use crate::triggers::alerts::Labels;
+use crate::triggers::bursts::Bursts;
 use crate::triggers::state::TriggerState;
 
 /// How many signals are kept, and how many pages.
@@ -47,6 +48,8 @@ pub struct Automations {
     /// The newest messages about trouble, oldest first.
     #[serde(with = "since_6")]
     pages: Arc<VecDeque<Arc<SentPage>>>,
+    #[serde(with = "since_6")]
+    pub(crate) bursts: Bursts,
 }
 
 /// A message with which Baton has told people about trouble.

@@ -60,7 +60,7 @@ impl Health {
     pub const ALL: [Health; 5] =
         [Health::Serving, Health::Degraded, Health::Down, Health::Paused, Health::Unknown];
 
-    pub(super) fn serves(self) -> bool {
+    pub(crate) fn serves(self) -> bool {
         !matches!(self, Health::Down | Health::Unknown)
     }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::data::copies::DataLoss;
-use crate::log::{Decision, Moment, MoveRequest, Request, ServiceMove, Stamp, chain};
+use crate::log::{Decision, Moment, MoveRequest, MoveResult, Request, ServiceMove, Stamp, chain};
 use crate::run::scope;
 use crate::run::state::Run;
 use crate::run::view::calls::Call;
@@ -49,6 +49,42 @@ impl State {
             self.moving_runs().into_values().flatten().filter(|run| !run.is_offer()).filter_map(Run::as_move);
         let others = runs.filter(|one| one.from.as_ref().is_none_or(|from| !regions.contains(from)));
         regions.iter().flat_map(out_of).flatten().chain(others).collect()
+    }
+
+    /// Describes each service that these moves leave in another region than one that it needs.
+    pub fn describe_splits(&self, moves: &[ServiceMove]) -> Vec<String> {
+        let goes = |one: &&ServiceMove| matches!(one.result, MoveResult::Planned | MoveResult::Run(_));
+        let goals = moves.iter().filter(goes).filter(|one| one.from.is_some());
+        let goals = BTreeMap::from_iter(goals.filter_map(|one| Some((&*one.service, one.to.as_deref()?))));
+        let regions = |name: &str| {
+            let moving =
+                self.services.newest_move(name).filter(|one| one.end.is_none() && one.from.is_some());
+            match goals.get(name).copied().or_else(|| moving?.to.as_deref()) {
+                Some(goal) => vec![goal],
+                None => self
+                    .service(name)
+                    .into_iter()
+                    .flat_map(|(_, record)| &record.last_active)
+                    .map(String::as_str)
+                    .collect(),
+            }
+        };
+        let mut splits = Vec::new();
+        for service in self.automations.services() {
+            let (name, beside) =
+                (&*service.about.name, service.managed.as_ref().and_then(|file| file.beside.as_ref()));
+            for need in self.records().needs(name).filter(|_| beside.is_none()) {
+                if (goals.contains_key(name) || goals.contains_key(need))
+                    && let ([own], [other]) = (&regions(name)[..], &regions(need)[..])
+                    && own != other
+                {
+                    splits.push(format!(
+                        "{name} will run in {own}, and needs {need}, which will run in {other}"
+                    ));
+                }
+            }
+        }
+        splits
     }
 
     /// The triggers' questions that the moves out of these regions would answer.

@@ -2,8 +2,9 @@
 
 use baton_plan::service::lock_of_service;
 
+use crate::log::Mode;
 use crate::services::intent::Intent;
-use crate::services::state::{Activity, Doubt};
+use crate::services::state::{Activity, Doubt, Side};
 use crate::state::State;
 
 /// What balancers are told about one side.
@@ -14,7 +15,7 @@ pub struct Route<'a> {
     pub region: &'a str,
     /// `None` leaves the last answer. A doubt is no reason to move clients, and a backup may name the wrong side.
     pub is_used: Option<bool>,
-    /// A run that changes this side is under way.
+    /// A run that changes this side is under way, or has ended between two stages.
     pub is_moving: bool,
 }
 
@@ -28,6 +29,17 @@ impl State {
         let run = holder.and_then(|lock| self.runs.get(&lock.owner.run));
         let planned =
             run.map(|run| Intent::of_run(run, &self.plans, self.rules()).changes).unwrap_or_default();
+        let is_between_stages = |region: &String, side: &Side| {
+            let is_entered = records.halfway_move(name).is_some_and(|one| one.to.as_ref() == Some(region));
+            let is_drained_at_once = self
+                .services
+                .newest_move(name)
+                .is_some_and(|one| one.from.as_ref() == Some(region) && one.mode == Mode::Ungraceful);
+            let is_left = side.history.unfinished_stop.is_some()
+                && side.activity == Activity::Inactive
+                && !is_drained_at_once;
+            service.at_most.is_none() && (is_entered || is_left && !records.regions.is_gone(region))
+        };
         let routes = record.sides.iter().map(|(region, side)| Route {
             region,
             is_used: match records.regions.activity(region, side) {
@@ -35,7 +47,8 @@ impl State {
                 Activity::Inactive | Activity::Unknown(Doubt::Returned) => Some(false),
                 Activity::Unknown(_) => is_full().then_some(false),
             },
-            is_moving: planned.iter().any(|one| one.change.service == name && one.change.region == *region),
+            is_moving: planned.iter().any(|one| one.change.service == name && one.change.region == *region)
+                || is_between_stages(region, side),
         });
         routes.collect()
     }

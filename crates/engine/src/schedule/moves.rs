@@ -65,7 +65,7 @@ impl Transition<'_> {
         };
         if is_newest {
             let (from, to) = (moving.from.clone(), moving.to.clone());
-            let end = run.ended.filter(|_| run.status.has_ended()).map(|ended| (run.status, ended));
+            let end = run.ended.filter(|_| run.status.has_ended()).map(|ended| (run.move_status(), ended));
             let newest = NewestMove {
                 run: run.id.clone(),
                 plan: run.plan.clone(),

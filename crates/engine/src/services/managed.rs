@@ -77,6 +77,7 @@ impl Task {
             cause: MoveCause::Request(at.index),
             wait: None,
             is_overridden: true,
+            is_reversed: false,
         })
     }
 }
@@ -259,6 +260,11 @@ impl<'a> ManagedService<'a> {
     /// Whether the region of a side is silent, or a person has declared it lost.
     pub fn is_gone(&self, region: &str) -> bool {
         self.regions.is_silent(region) || self.is_declared_lost(region)
+    }
+
+    /// The region of the writer, if that is gone and the service does not serve.
+    pub(crate) fn lost_writer(&self) -> Option<&'a str> {
+        self.writer().filter(|writer| !self.record.health.serves() && self.is_gone(writer))
     }
 
     /// The lease, and the place of a side in it.

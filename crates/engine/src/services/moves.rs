@@ -6,11 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use baton_plan::service::Service;
+use baton_plan::stored::since_6;
 use serde::{Deserialize, Serialize};
 
 use crate::log::{Mode, Moment, MoveCause, MoveResult, Rejection, RunStatus, ServiceMove};
 use crate::services::standing::Records;
-use crate::services::state::Services;
+use crate::services::state::{Services, Side};
 
 /// What makes a run the move of a service.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,6 +24,9 @@ pub(crate) struct MoveState {
     pub(crate) wait: Option<Wait>,
     /// A person lets it begin without its needs.
     pub(crate) is_overridden: bool,
+    /// It had ended halfway, and its undo is now the move back.
+    #[serde(with = "since_6")]
+    pub(crate) is_reversed: bool,
 }
 
 /// Why a move does not begin. Each variant names a service.
@@ -107,6 +111,21 @@ impl Services {
 }
 
 impl<'a> Records<'a> {
+    /// The newest move of a service, if it has ended after it left its region, and before it had entered the next one.
+    pub(crate) fn halfway_move(&self, name: &str) -> Option<&'a NewestMove> {
+        let newest = self.services.newest_move(name).filter(|newest| newest.to.is_some())?;
+        let sides = &self.find(name)?.1.sides;
+        let is_halfway = match &newest.from {
+            Some(from) => !self.regions.is_gone(from) && !sides.values().any(Side::may_be_active),
+            None => newest.to.iter().all(|to| {
+                !self.regions.is_gone(to) && sides.get(to).is_some_and(|side| !side.may_be_active())
+            }),
+        };
+        let has_ended = matches!(newest.end, Some((RunStatus::Canceled | RunStatus::Failed, _)));
+        (has_ended && is_halfway && self.rules.manages_services() && !self.services.is_managed(name))
+            .then_some(newest)
+    }
+
     /// The registered services that one needs.
     pub(crate) fn needs(&self, name: &str) -> impl Iterator<Item = &'a str> + use<'a> {
         let services = self.services;

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use baton_plan::service::Service;
 
-use crate::log::{Mode, MoveRequest, MoveResult, RunStatus, ServiceMove};
+use crate::log::{Mode, MoveRequest, MoveResult, ServiceMove};
 use crate::services::standing::{Records, Serves};
-use crate::services::state::{Activity, ServiceState, Side};
+use crate::services::state::{Activity, ServiceState};
 
 /// The region that a move leaves, and the one that it enters.
 type Leg<'a> = (Option<&'a String>, Option<&'a String>);
@@ -49,19 +49,6 @@ impl<'a> Selection<'a> {
         self.record.sides.get(region)?.history.unfinished_stop.as_ref()
     }
 
-    /// A move that has ended between its stop and its activation, and the region that it has stopped.
-    fn interrupted_move(&self) -> Option<(&'a String, &'a String)> {
-        let newest = self.records.services.newest_move(&self.service.about.name)?;
-        let is_interrupted = matches!(newest.end, Some((RunStatus::Canceled | RunStatus::Failed, _)))
-            && !self.record.sides.values().any(Side::may_be_active)
-            && self.records.rules.manages_services();
-        newest
-            .from
-            .as_ref()
-            .filter(|from| is_interrupted && !self.records.regions.is_gone(from))
-            .map(|from| (&newest.run, from))
-    }
-
     fn is_active(&self, region: &str) -> bool {
         self.records.active(&self.service.about.name).any(|active| active == region)
     }
@@ -89,11 +76,6 @@ impl<'a> Selection<'a> {
         let serving = Vec::from_iter(self.records.serving(&about.name));
         let home = self.service.active.iter().filter(|_| wanted.is_home);
         if serving.is_empty() || home.chain(&wanted.to).any(|region| !serving.contains(&region.as_str())) {
-            if let Some((run, region)) = self.interrupted_move() {
-                return Err(format!(
-                    "{run} has stopped it in {region}, and did not finish; start it there again with `baton run undo {run}`"
-                ));
-            }
             return Err(format!(
                 "it needs no move, but is not known to serve there; see `baton service show {}`",
                 about.name

@@ -136,7 +136,7 @@ pub(crate) struct History {
     /// When a run or a person made it active, unless it was stopped since.
     pub(crate) activation: Option<Activated>,
     /// The run that has stopped it, until that plan has finished. Later stages may still have to drain it.
-    pub(super) unfinished_stop: Option<String>,
+    pub(crate) unfinished_stop: Option<String>,
     /// When its check last began to deny it while it was active, in cluster time.
     pub(crate) denied_ms: Option<u64>,
     /// When its isolation or its manual fence lapsed, unless it was stopped or activated since.

@@ -46,6 +46,13 @@ impl ServiceUse {
         self.moving = moving.map(Box::new);
     }
 
+    pub(crate) fn reverse_move(&mut self) {
+        if let Some(moving) = &mut self.moving {
+            std::mem::swap(&mut moving.from, &mut moving.to);
+            moving.is_reversed = !moving.is_reversed;
+        }
+    }
+
     pub(crate) fn returned_region(&self) -> Option<&str> {
         self.returned.as_deref()
     }

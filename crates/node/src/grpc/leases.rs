@@ -21,6 +21,8 @@ use crate::raft::Cluster;
 /// The reports of all sides must fit into one command.
 const MAX_REPORT_BYTES: usize = 16 << 10;
 pub(crate) const MAX_REQUEST_BYTES: usize = 1 << 20;
+const REST_PER_SERVICE: Duration = Duration::from_millis(4);
+const MAX_RESTS: usize = 32;
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The `Leases` service of one coordinator.
@@ -41,10 +43,13 @@ impl LeasesService {
         request: Request<RenewLeasesRequest>,
     ) -> Result<Response<RenewLeasesResponse>, Status> {
         let (caller, request) = (caller_of(request.extensions()), request.into_inner());
+        let mut response = RenewLeasesResponse { servers: self.cluster.addresses(), ..Default::default() };
+        if self.leader_term.borrow().is_none() && !request.forward {
+            return Ok(Response::new(response));
+        }
         let reports =
             request.reports.iter().map(|(service, text)| Ok((service, read_report(&caller, text)?)));
         let reports: Vec<_> = reports.collect::<Result<_, Status>>()?;
-        let mut response = RenewLeasesResponse { servers: self.cluster.addresses(), ..Default::default() };
         let is_confirmed = self.leader_term.borrow().is_some() && self.cluster.linearize().await.is_ok();
         let Some(term) = self.leader_term.borrow().clone().filter(|_| is_confirmed) else {
             return Ok(Response::new(self.forward(request).await.unwrap_or(response)));
@@ -78,6 +83,9 @@ impl LeasesService {
             if numbers != known.numbers {
                 return Ok(Response::new(WatchLeasesResponse { numbers }));
             }
+            // Each entry of the log would otherwise be compared with all services of all keepers.
+            tokio::time::sleep(REST_PER_SERVICE * u32::try_from(numbers.len().min(MAX_RESTS)).unwrap_or(0))
+                .await;
             applied.changed().await.map_err(|_| Status::unavailable("the coordinator is stopping"))?;
         }
     }

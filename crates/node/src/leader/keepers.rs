@@ -8,7 +8,7 @@ use baton_engine::Command;
 use baton_lease::{Leader, Permit, Report, Status};
 use futures::future::join_all;
 use tokio::sync::Notify;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::clock::wall_ms;
 use crate::leader::propose::RETRY_INTERVAL;
@@ -16,6 +16,8 @@ use crate::leader::term::LeaderTerm;
 use crate::locks::lock;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// The leader rests for this many times as long as it took to look at all leases.
+const REST_FACTOR: u32 = 10;
 const QUORUM_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The promises and reports of one term.
@@ -44,7 +46,9 @@ pub(crate) fn answer(term: &LeaderTerm, service: &str, report: Report) -> Option
 /// Records each change while this coordinator leads.
 pub(super) async fn follow(term: &LeaderTerm) {
     loop {
-        let results = join_all(changes(term).into_iter().map(|command| term.proposer.propose(command))).await;
+        let began = Instant::now();
+        let proposals = join_all(changes(term).into_iter().map(|command| term.proposer.propose(command)));
+        let (results, ()) = tokio::join!(proposals, sleep(began.elapsed() * REST_FACTOR));
         if results.iter().any(Result::is_err) {
             sleep(RETRY_INTERVAL).await;
         }

@@ -64,7 +64,7 @@ pub(crate) fn find(facts: &Facts<'_>) -> Vec<Finding> {
             .map(|warning| finding(false, format!("`status` of {name} warns: {warning}"), show(facts))),
     );
     let unexplained = facts.canary.on(|region| facts.canary.failure_on(region).is_none());
-    all.extend(unexplained.findings(facts.now_ms).into_iter().chain(facts.canary.absence(facts.state)));
+    all.extend(unexplained.findings(0, facts.now_ms).into_iter().chain(facts.canary.absence(facts.state)));
     all.extend(unattended(facts));
     all
 }

@@ -62,7 +62,7 @@ spec:
       elsewhere: true
       onFailure: undo
       uses: haproxy-shift
-      with: {balancers: "${params.balancers}", regions: "<<regions>>", server: "<<backend>>/${params.from}", before: 100, percent: 90}
+      with: {balancers: "${params.balancers}", regions: "<<regions>>", server: "<<backend>>/${params.from}", before: 100, percent: 90, skip-silent: true}
     - name: watch-90
       needs: [shift-90]
       modes: [graceful, drill]
@@ -76,6 +76,7 @@ spec:
         except: ${params.from}
         seconds: ${params.watch}
         max-errors: ${params.max-errors}
+        skip-silent: true
     - name: health-90
       needs: [watch-90]
       when: params.health != ""
@@ -92,7 +93,7 @@ spec:
       elsewhere: true
       onFailure: undo
       uses: haproxy-shift
-      with: {balancers: "${params.balancers}", regions: "<<regions>>", server: "<<backend>>/${params.from}", before: 90, percent: 50}
+      with: {balancers: "${params.balancers}", regions: "<<regions>>", server: "<<backend>>/${params.from}", before: 90, percent: 50, skip-silent: true}
     - name: watch-50
       needs: [shift-50]
       modes: [graceful, drill]
@@ -116,7 +117,7 @@ spec:
       elsewhere: true
       onFailure: undo
       uses: haproxy-shift
-      with: {balancers: "${params.balancers}", regions: "<<regions>>", server: "<<backend>>/${params.from}", before: 50, percent: 0}
+      with: {balancers: "${params.balancers}", regions: "<<regions>>", server: "<<backend>>/${params.from}", before: 50, percent: 0, skip-silent: true}
     - name: watch-0
       needs: [shift-0]
       modes: [graceful, drill]
@@ -141,4 +142,25 @@ spec:
       elsewhere: true
       onFailure: undo
       uses: haproxy-shift
-      with: {balancers: "${params.balancers}", regions: "<<regions>>", server: "<<backend>>/${params.from}", before: 0, percent: 0}
+      with: {balancers: "${params.balancers}", regions: "<<regions>>", server: "<<backend>>/${params.from}", before: 0, percent: 0, skip-silent: true}
+    - name: try-return
+      description: Before a drill is undone, the region gets a tenth of its traffic. If it is sick, it stays drained, and the drill calls a person.
+      needs: [confirm]
+      modes: [drill]
+      region: ${params.from}
+      elsewhere: true
+      noop: {}
+      undo:
+        idempotent: true
+        timeout: 2m
+        command:
+          - sh
+          - -fc
+          - !include try-return.sh
+          - try-return
+          - ${params.balancers}
+          - "<<backend>>"
+          - "<<regions>>"
+          - ${params.from}
+          - ${params.max-errors}
+          - ${params.watch}

@@ -32,7 +32,7 @@ spec:
       needs: [grow]
       elsewhere: false
       uses: haproxy-shift
-      with: {balancers: "${params.balancers}", regions: "<<regions>>", server: "<<backend>>/${params.to}", before: 0, percent: 10}
+      with: {balancers: "${params.balancers}", regions: "<<regions>>", server: "<<backend>>/${params.to}", before: 0, percent: 10, skip-silent: true}
     - name: watch-10
       needs: [shift-10]
       elsewhere: false
@@ -44,6 +44,7 @@ spec:
         only: ${params.to}
         seconds: ${params.watch}
         max-errors: ${params.max-errors}
+        skip-silent: true
     - name: health-10
       needs: [watch-10]
       when: params.health != ""
@@ -56,7 +57,7 @@ spec:
       needs: [health-10]
       elsewhere: false
       uses: haproxy-shift
-      with: {balancers: "${params.balancers}", regions: "<<regions>>", server: "<<backend>>/${params.to}", before: 10, percent: 50}
+      with: {balancers: "${params.balancers}", regions: "<<regions>>", server: "<<backend>>/${params.to}", before: 10, percent: 50, skip-silent: true}
     - name: watch-50
       needs: [shift-50]
       elsewhere: false
@@ -75,7 +76,7 @@ spec:
       activates: "<<name>>"
       elsewhere: false
       uses: haproxy-shift
-      with: {balancers: "${params.balancers}", regions: "<<regions>>", server: "<<backend>>/${params.to}", before: 50, percent: 100}
+      with: {balancers: "${params.balancers}", regions: "<<regions>>", server: "<<backend>>/${params.to}", before: 50, percent: 100, skip-silent: true}
     - name: watch-100
       needs: [shift-100]
       elsewhere: false

@@ -57,7 +57,7 @@ pub(crate) static SERVICE_SPEC: Object = Object {
         key(
             "canary",
             Shape::Or(&Shape::Flag, &super::SERVICE_CANARY),
-            "A client's request, which shows whether the service works. A driver brings one, and `false` turns that off.",
+            "A client's request, which shows whether the service works. The driver of a database brings one, and `false` turns that off.",
         ),
         key("regions", ListOf(&Region), "The regions in which it can be active, 64 at most."),
         key(

@@ -11,6 +11,7 @@ impl State {
         let (changes, condition_ms) = self.changed_conditions(at);
         let alarms = [silence_ms, condition_ms, self.begin_due_drills(at), self.begin_watches(at)];
         self.automations.reset_alarm(alarms.into_iter().flatten().min());
+        self.send_bursts(at);
         for region in fell_silent {
             self.report_silence(at, region);
         }

@@ -53,6 +53,7 @@ impl State {
                 reason: Vec::from_iter(problems.iter().map(|problem| problem.what.as_str())).join("; "),
                 next: first.next.clone(),
                 ..NotificationMessage::of(NotificationEvent::CopyBehind, &about)
+                    .with_subject(data, "baton data list")
             };
             self.notify_selected(at, &message, |notification| {
                 notification.concerns(data) || plans.iter().any(|plan| notification.concerns(plan))

@@ -31,7 +31,12 @@ impl State {
             self.require_free_locks(at, run, "be undone")?;
         }
         let why = format!("undone by {}{}", request.operator, reason_suffix(reason));
+        let halfway = run.services.moving().and_then(|moving| self.records().halfway_move(&moving.service));
+        let is_halfway = halfway.is_some_and(|newest| newest.run == id);
         self.transition_and_wake(at, id, |transition| {
+            if is_halfway {
+                transition.run.services.reverse_move();
+            }
             if !transition.run.queued {
                 let owner = transition.owner(None);
                 transition.locks.take(&transition.run.locks, &owner, None, at);

@@ -143,8 +143,17 @@ impl State {
     fn report_health(&mut self, at: Moment, name: &str, report: &Report) {
         self.services.change_managed(at, name, None, |record| record.note_report(report, at.stamp));
         if let Some(Question { text, next }) = report.page.clone() {
+            let overview =
+                match self.records().managed(name).and_then(|one| Some((one.file, one.lost_writer()?))) {
+                    Some((file, lost)) if file.is_automatic => {
+                        format!("baton service move --from {lost} --dry-run")
+                    }
+                    Some((_, lost)) => format!("baton service move --from {lost}"),
+                    None => "baton service list".to_owned(),
+                };
             let message =
-                NotificationMessage::of(NotificationEvent::NeedsPerson, &format!("{name}/{}", at.index));
+                NotificationMessage::of(NotificationEvent::NeedsPerson, &format!("{name}/{}", at.index))
+                    .with_subject(name, &overview);
             let plan = self.move_plan_of(name);
             self.notify_selected(at, &NotificationMessage { reason: text, next, ..message }, |one| {
                 one.concerns(name) || one.concerns(&plan)

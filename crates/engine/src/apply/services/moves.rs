@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::automation::Kind;
 use baton_plan::managed::Job;
-use baton_plan::params::{is_region, site_regions};
+use baton_plan::params::{is_in_site, is_region, site_regions};
+use baton_plan::service::Service;
 
 use crate::apply::managed::shares::select_shares;
 use crate::apply::services::start::{FROM, TO};
@@ -18,7 +19,7 @@ use crate::plans::kind::PlanKind;
 use crate::run::intent::changed_services;
 use crate::run::state::Run;
 use crate::services::intent::Intent;
-use crate::services::moves::MoveState;
+use crate::services::moves::{MoveState, Wait};
 use crate::services::selection::Selection;
 use crate::services::standing::Records;
 use crate::state::State;
@@ -36,7 +37,7 @@ impl State {
         order.retain(|(name, _)| named.is_empty() || named.contains(name));
         order.sort_by_key(|(_, tier)| *tier);
         let site = wanted.from.as_deref().unwrap_or_default();
-        let mut moves = Vec::new();
+        let (mut moves, awaited) = (Vec::new(), self.moves_by_need(&runs));
         for (name, _) in order {
             let runs = runs.get(name).map_or(&[][..], Vec::as_slice);
             let related =
@@ -44,7 +45,11 @@ impl State {
             let related = Vec::from_iter(related.map(str::to_owned));
             for from in self.regions_to_leave(name, wanted.from.as_deref(), runs) {
                 let own = MoveRequest { services: related.clone(), from, to: wanted.to.clone(), ..*wanted };
-                moves.extend(self.moves_of(name, (&own, site), runs).unwrap_or_else(|why| {
+                let found = self.moves_of(name, (&own, site), runs).and_then(|found| {
+                    let dependents = awaited.get(name).map_or(&[][..], Vec::as_slice);
+                    found.iter().try_for_each(|one| self.check_dependents(one, dependents)).map(|()| found)
+                });
+                moves.extend(found.unwrap_or_else(|why| {
                     let (service, from, to) = (name.to_owned(), own.from, own.to);
                     vec![ServiceMove {
                         service,
@@ -57,6 +62,64 @@ impl State {
             }
         }
         Ok(moves)
+    }
+
+    /// The moves that a request makes by undoing a run that has ended halfway. Such a run may be archived, so a command
+    /// must name it: undo each before the request.
+    pub fn moves_back(&self, wanted: &MoveRequest) -> Vec<ServiceMove> {
+        let names = self.services.by_name().keys();
+        let named = names.filter(|name| wanted.services.is_empty() || wanted.services.contains(name));
+        named
+            .filter(|_| self.check_move_request(wanted).is_ok())
+            .filter_map(|name| self.move_back(name, wanted))
+            .collect()
+    }
+
+    fn move_back(&self, name: &str, wanted: &MoveRequest) -> Option<ServiceMove> {
+        let halfway = self.records().halfway_move(name)?.of(name);
+        let back = ServiceMove { from: halfway.to, to: halfway.from, ..halfway };
+        let leaves_goal = wanted.from.iter().zip(&back.to).any(|(site, to)| is_in_site(site, to));
+        (!leaves_goal && fits(&back, wanted, self.service(name)?.0)).then_some(back)
+    }
+
+    /// The moves that are under way, by each service that they need. One that asks whether to begin is not.
+    fn moves_by_need<'a>(
+        &'a self,
+        runs: &BTreeMap<&'a str, Vec<&'a Run>>,
+    ) -> BTreeMap<&'a str, Vec<&'a Run>> {
+        let (records, mut by_need) = (self.records(), BTreeMap::<_, Vec<_>>::new());
+        let goes_on = |run: &&&Run| !run.is_offer() && !run.services.wait().is_some_and(Wait::needs_person);
+        for (name, runs) in runs.iter().filter(|_| self.rules().manages_services()) {
+            for need in records.with_needs(records.needs(name)) {
+                by_need.entry(need).or_default().extend(runs.iter().filter(goes_on));
+            }
+        }
+        by_need
+    }
+
+    /// A service that serves does not leave while the moves that need it go elsewhere.
+    fn check_dependents(&self, one: &ServiceMove, dependents: &[&Run]) -> Result<(), String> {
+        let is_planned = (&one.result, one.mode) == (&MoveResult::Planned, Mode::Graceful);
+        let objection = dependents.iter().find_map(|run| {
+            let MoveState { service, from, to, .. } = run.services.moving()?;
+            let ((_, to), (_, own)) =
+                from.as_ref().zip(to.as_ref()).zip(one.from.as_ref().zip(one.to.as_ref()))?;
+            (is_planned && to != own).then(|| {
+                format!(
+                    "{} moves {service}, which needs it, to {to}; {}",
+                    run.id,
+                    self.way_past(service, &run.id)
+                )
+            })
+        });
+        objection.map_or(Ok(()), Err)
+    }
+
+    /// What a person can do about a move that is in the way. The pilot starts a managed service again by itself.
+    fn way_past(&self, name: &str, run: &str) -> String {
+        let undo =
+            if !self.services.is_managed(name) && self.rules().manages_services() { " --undo" } else { "" };
+        format!("wait for its end, or run `baton run cancel {run}{undo}`")
     }
 
     /// The regions of a site that a service must leave or is leaving, or else the one that it has left last.
@@ -152,19 +215,9 @@ impl State {
         runs: &[&Run],
     ) -> Result<Vec<ServiceMove>, String> {
         let Some((service, record)) = records.find(name) else { return Ok(Vec::new()) };
-        let fits = |one: &ServiceMove| match wanted.is_home {
-            true => {
-                one.to.iter().all(|to| service.active.contains(to))
-                    && !one.from.iter().any(|from| service.active.contains(from))
-            }
-            false => {
-                [(&wanted.from, &one.from), (&wanted.to, &one.to)]
-                    .into_iter()
-                    .filter_map(|(asked, own)| Some(asked.as_ref()? == own.as_ref()?))
-                    .reduce(|a, b| a && b)
-                    == Some(true)
-            }
-        };
+        if let Some(ServiceMove { result: MoveResult::Run(run), .. }) = self.move_back(name, wanted) {
+            return Err(format!("{run} has ended halfway; take it back with `baton run undo {run}`"));
+        }
         let plan = service.move_plan.as_ref().and_then(|plan| self.newest_version(plan));
         let has_successor = plan.map_or(service.join_plan.is_none(), |version| {
             let steps = self.plan_and_children(&version.plan).into_iter().flat_map(|plan| &plan.steps);
@@ -175,8 +228,9 @@ impl State {
         let selection =
             Selection { records: &records, service, record, has_successor, site, active_runs: &self.active };
         let decided = runs.iter().filter(|run| !run.is_offer());
-        let (same, other): (Vec<_>, Vec<_>) =
-            decided.filter_map(|run| Some((&run.id, run.as_move()?))).partition(|(_, one)| fits(one));
+        let (same, other): (Vec<_>, Vec<_>) = decided
+            .filter_map(|run| Some((&run.id, run.as_move()?)))
+            .partition(|(_, one)| fits(one, wanted, service));
         if !same.is_empty() {
             return Ok(same.into_iter().map(|(_, one)| one).collect());
         }
@@ -190,11 +244,7 @@ impl State {
         let managed = records.managed(name);
         let is_active_active = managed.as_ref().is_some_and(|managed| managed.file.is_active_active());
         if let Some((run, _)) = other.first().filter(|_| !is_active_active) {
-            // The pilot starts a managed service again by itself.
-            let undo = if managed.is_none() && self.rules().manages_services() { " --undo" } else { "" };
-            return Err(format!(
-                "{run} moves it in another direction; wait for its end, or run `baton run cancel {run}{undo}`"
-            ));
+            return Err(format!("{run} moves it in another direction; {}", self.way_past(name, run)));
         }
         if let Some(region) =
             wanted.from.iter().chain(&wanted.to).find(|region| !service.regions.contains(region))
@@ -375,7 +425,7 @@ impl State {
         let cause = lost.map_or(MoveCause::Request(at.index), |lost| {
             self.loss_of_site(at).unwrap_or(MoveCause::Loss(lost))
         });
-        Some(MoveState { service, from, to, cause, wait: None, is_overridden: false })
+        Some(MoveState { service, from, to, cause, wait: None, is_overridden: false, is_reversed: false })
     }
 
     /// The cause of a move that has just begun for a region that is still lost. Regions that fail together are one site.
@@ -407,4 +457,15 @@ impl State {
         });
         decided(id)
     }
+}
+
+/// Whether a move goes where a request wants its service.
+fn fits(one: &ServiceMove, wanted: &MoveRequest, service: &Service) -> bool {
+    if wanted.is_home {
+        return one.to.iter().all(|to| service.active.contains(to))
+            && !one.from.iter().any(|from| service.active.contains(from));
+    }
+    let leaves = wanted.from.as_ref().zip(one.from.as_ref()).map(|(site, from)| is_in_site(site, from));
+    let enters = wanted.to.as_ref().zip(one.to.as_ref()).map(|(asked, to)| asked == to);
+    leaves.into_iter().chain(enters).reduce(|a, b| a && b) == Some(true)
 }

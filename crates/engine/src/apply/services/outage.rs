@@ -46,16 +46,21 @@ impl State {
 
     /// Brings the outage of a service up to date, and tells people when the last one of a lost region has ended.
     fn note_outage_of(&mut self, at: Moment, name: &str) {
-        let Some((service, record)) = self.service(name).filter(|(service, _)| service.managed.is_none())
-        else {
-            return;
+        let Some((service, record)) = self.service(name) else { return };
+        let (lost, is_over) = if let Some(managed) = self.records().managed(name) {
+            (managed.lost_writer().map(str::to_owned), managed.record.health.serves())
+        } else {
+            let outage = record.find_outage(&self.regions(), service, at.stamp.time_ms);
+            let has_no_side = outage.is_some_and(|outage| outage.kind == OutageKind::NoSide);
+            let lost = record
+                .last_active
+                .iter()
+                .find(|region| has_no_side && self.regions().is_gone(region))
+                .cloned();
+            self.services.set_outage(name, outage);
+            (lost, outage.is_none())
         };
-        let outage = record.find_outage(&self.regions(), service, at.stamp.time_ms);
-        let has_no_side = outage.is_some_and(|outage| outage.kind == OutageKind::NoSide);
-        let lost =
-            record.last_active.iter().find(|region| has_no_side && self.regions().is_gone(region)).cloned();
-        self.services.set_outage(name, outage);
-        if lost.is_some() || outage.is_none() {
+        if lost.is_some() || is_over {
             for region in self.services.set_stranded(name, lost) {
                 let message = NotificationMessage::of(
                     NotificationEvent::ServicesRecovered,

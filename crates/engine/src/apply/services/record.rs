@@ -238,14 +238,19 @@ impl State {
             }
         }
         for (subscriber, (first, names)) in by_subscriber {
-            let (reason, next) = match &names[..] {
-                [name] => (first.reason.clone(), format!("baton service show {name}")),
-                _ => (
-                    format!("{}. The same applies to {}", first.reason, listed(&names[1..], ", ")),
-                    "baton service list".to_owned(),
-                ),
+            let (first, overview) = (first.clone(), "baton service list");
+            let message = match &names[..] {
+                [name] => NotificationMessage {
+                    next: format!("baton service show {name}"),
+                    ..first.with_subject(name, overview)
+                },
+                _ => NotificationMessage {
+                    reason: format!("{}. The same applies to {}", first.reason, listed(&names[1..], ", ")),
+                    next: overview.to_owned(),
+                    ..first
+                },
             };
-            self.send(at, &NotificationMessage { reason, next, ..first.clone() }, vec![subscriber]);
+            self.send(at, &message, vec![subscriber]);
         }
     }
 }

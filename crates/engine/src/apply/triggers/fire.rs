@@ -223,7 +223,7 @@ impl State {
         };
         if let Some(about) = about {
             let plan = trigger.then.plan.clone();
-            let message = NotificationMessage::of(occasion, &about);
+            let message = NotificationMessage::of(occasion, &about).with_subject(name, "baton trigger list");
             self.notify(at, &NotificationMessage { plan, reason, next: command, ..message });
         }
     }

@@ -48,8 +48,21 @@ impl State {
         subscribed.map(|(name, _)| name.clone()).collect()
     }
 
-    pub(crate) fn send(&mut self, at: Moment, notice: &NotificationMessage, names: Vec<String>) {
+    /// Sends the messages that have waited for others of their kind.
+    pub(crate) fn send_bursts(&mut self, at: Moment) {
+        for (name, message) in self.automations.bursts.take_due(at.stamp.time_ms) {
+            let names = self.subscribers(message.occasion, |one| one.about.name == name);
+            self.send(at, &message, names);
+        }
+        self.automations.alarm_at(self.automations.bursts.next_ms());
+    }
+
+    pub(crate) fn send(&mut self, at: Moment, notice: &NotificationMessage, mut names: Vec<String>) {
         use NotificationEvent::{Succeeded, Takeover, Undone, Watched};
+        if self.rules().manages_services() {
+            names.retain(|name| !self.automations.bursts.hold(name, notice, at.stamp.time_ms));
+            self.automations.alarm_at(self.automations.bursts.next_ms());
+        }
         let is_trouble = !matches!(notice.occasion, Succeeded | Takeover | Undone | Watched);
         if is_trouble && !names.is_empty() && self.rules().watches_clients() {
             let about = if notice.run.is_empty() { String::new() } else { format!(" of {}", notice.run) };
@@ -103,6 +116,11 @@ impl State {
             let mut notices = messages_for_new_events(run, at);
             if !notices.is_empty() && (self.has_failed_again(run) || self.is_repeated_failure(run)) {
                 notices.clear();
+            }
+            if let Some(service) = self.records().owner_of_plan(&run.plan) {
+                let of_service =
+                    |notice: NotificationMessage| notice.with_subject(service.name, "baton run list");
+                notices = notices.into_iter().map(of_service).collect();
             }
             let (drilled, known) = (run.drilled.clone(), run.notified.clone());
             let is_new = self.take_new_call(&id);

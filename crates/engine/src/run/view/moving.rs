@@ -24,6 +24,12 @@ impl Run {
         })
     }
 
+    /// Its status as a move. The undo of a move that had ended halfway is the move back.
+    pub fn move_status(&self) -> RunStatus {
+        let is_reversed = self.services.moving().is_some_and(|moving| moving.is_reversed);
+        if is_reversed && self.status == RunStatus::Undone { RunStatus::Succeeded } else { self.status }
+    }
+
     /// Whether it is a trigger's question, and nobody has agreed to it.
     pub(crate) fn is_offer(&self) -> bool {
         let was_decided = || {

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use baton_api::{ListMovesRequest, MoveList, MoveServicesRequest, MoveView};
+use baton_api::{DecisionRequest, ListMovesRequest, MoveList, MoveServicesRequest, MoveView};
 use baton_engine::command::{MoveRequest, MoveResult, ServiceMove};
 use baton_engine::{Answer, Batch, Command, State};
 use baton_identity::accept::Caller;
@@ -48,17 +48,34 @@ impl OperatorService {
             plans.into_iter().filter(|plan| is_allowed(Some(plan))).collect()
         });
         let salt = random_id().map_err(|error| Status::internal(error.to_string()))?;
-        let request = without_roles(if dry_run { salt.clone() } else { request_id }, operator);
+        let request = without_roles(if dry_run { salt.clone() } else { request_id }, operator.clone());
         let command = Command::MoveServices { request, wanted: wanted.clone(), allowed_plans, salt };
         if dry_run {
             command.check_size().map_err(convert::rejected)?;
             self.linearize().await?;
             return in_place(|| self.preview(&wanted, command));
         }
+        for one in self.cluster.read(|state| state.moves_back(&wanted)) {
+            let MoveResult::Run(run) = one.result else { continue };
+            let undo = DecisionRequest {
+                request_id: random_id().map_err(|error| Status::internal(error.to_string()))?,
+                run,
+                decision: "undo".into(),
+                reason: "the move back was requested".into(),
+                operator: operator.clone(),
+                ..DecisionRequest::default()
+            };
+            // If the undo is refused, so is the move, and its refusal names the undo.
+            let _ = self.handle_decide(undo, caller).await;
+        }
         match self.propose(command).await? {
-            (revision, Answer::Moves(moves)) => {
-                in_place(|| self.move_list(moves.iter().map(|one| self.view_move(one)), revision))
-            }
+            (revision, Answer::Moves(moves)) => in_place(|| {
+                let warnings = self.cluster.read(|state| state.describe_splits(&moves));
+                Ok(MoveList {
+                    warnings,
+                    ..self.move_list(moves.iter().map(|one| self.view_move(one)), revision)?
+                })
+            }),
             (_, other) => Err(unexpected(&other)),
         }
     }
@@ -104,14 +121,22 @@ impl OperatorService {
                     .p50_ms,
             )
         };
+        let back = before.moves_back(wanted);
         let views = planned.iter().zip(&started).map(|(one, started)| match (&one.result, &started.result) {
+            _ if let Some(back @ ServiceMove { result: MoveResult::Run(run), .. }) =
+                back.iter().find(|back| back.service == one.service) =>
+            {
+                let planned =
+                    view::planned(&before, &ServiceMove { result: MoveResult::Planned, ..back.clone() });
+                Ok(MoveView { reason: format!("it undoes {run}, which has ended halfway"), ..planned })
+            }
             (MoveResult::Planned, MoveResult::Run(run)) => {
                 let reason = view::warning(&after, &after.runs[run]).unwrap_or_default();
                 Ok(MoveView { reason, forecast_ms: forecast_ms(one), ..view::planned(&before, one) })
             }
             _ => self.view_move(started),
         });
-        self.move_list(views, revision)
+        Ok(MoveList { warnings: before.describe_splits(&started), ..self.move_list(views, revision)? })
     }
 
     pub(super) fn view_move(&self, one: &ServiceMove) -> Handled<MoveView> {
@@ -137,7 +162,8 @@ impl OperatorService {
             let (tiers, lost_regions) = (state.service_tiers(), state.gone_regions());
             moves.iter_mut().for_each(|one| one.tier = tiers.get(&*one.service).copied().unwrap_or(1));
             moves.sort_by_key(|one| one.tier);
-            MoveList { moves, offers: state.offers_to_leave(&lost_regions), lost_regions, revision }
+            let offers = state.offers_to_leave(&lost_regions);
+            MoveList { moves, offers, lost_regions, revision, warnings: Vec::new() }
         }))
     }
 }

@@ -41,7 +41,7 @@ pub(crate) fn planned(state: &State, one: &ServiceMove) -> api::MoveView {
 /// The move that a run makes.
 pub(crate) fn of_run(state: &State, run: &Run, now_ms: u64) -> Option<api::MoveView> {
     let (one, summary, questions) = (run.as_move()?, state.summary(run), state.move_questions(run, now_ms));
-    let status = match run.status {
+    let status = match run.move_status() {
         Status::Succeeded => "succeeded",
         status if status.has_ended() => "failed",
         _ if !questions.is_empty() => "needs_person",
