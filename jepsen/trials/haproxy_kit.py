@@ -174,3 +174,14 @@ def sick_during_drill(shop: Shop) -> None:
     shop.servers.tell(f"clear acl {ROOT}/sick")
     shop.cluster.baton("run", "retry", "shop-leave-1", "try-return")
     wait_for("all servers", lambda: shop.serving() == set(SERVERS) and shop.weights("east") == {"1"})
+
+
+@group.trial()
+def canceled_leave(shop: Shop) -> None:
+    name = shop.cluster.start("shop-leave", "--param=from=east", "--param=watch=600", "--mode=graceful")
+    wait_for("the first stage", lambda: shop.cluster.steps(name)["watch-90"]["status"] == "running")
+    shop.cluster.baton("run", "cancel", name)
+    wait_for("the end", lambda: shop.cluster.json("run", "show", name)["status"] == "canceled")
+    assert shop.weights("east") == {"90"}, shop.weights("east")
+    shop.cluster.baton("service", "move", "--from", "east", "--wait")
+    assert shop.serving() == {"app-west-a", "app-west-b"}, shop.serving()

@@ -203,16 +203,14 @@ fn outlook(text: impl Into<Option<String>>, next: impl Into<String>) -> Outlook 
 }
 
 fn outage(facts: &Facts<'_>) -> Option<Finding> {
-    let (service, name, writer) = (&facts.service, facts.service.name, facts.writer);
+    let (name, writer) = (facts.service.name, facts.writer);
     let is_down =
         facts.serves() == Some(false) || facts.fails_clients() || facts.commits() == Some(Commits::Blocked);
     if !is_down && facts.serves().is_some() {
         return None;
     }
-    // A service that it needs has called people already.
-    let is_late = facts.outage_ms() >= PATIENCE_MS
-        && facts.missing_need().is_none_or(|need| facts.state.managed(need, service.now).is_none())
-        && !facts.regions().any(|region| is_returning(facts, region));
+    let is_late =
+        facts.own_outage_ms() >= PATIENCE_MS && !facts.regions().any(|region| is_returning(facts, region));
     let failure =
         [Job::Start, Job::Move].into_iter().find_map(|job| Some((job, last_failure(facts, job, writer)?)));
     let is_failing = failure.as_ref().is_some_and(|(job, _)| keeps_failing(facts, *job, writer));
@@ -225,7 +223,7 @@ fn outage(facts: &Facts<'_>) -> Option<Finding> {
 /// Why no successor is considered now.
 fn delay(facts: &Facts<'_>) -> Option<Outlook> {
     let (service, writer) = (&facts.service, facts.writer);
-    let is_too_long = facts.outage_ms() >= MAX_SILENCE_MS;
+    let is_too_long = facts.own_outage_ms() >= MAX_SILENCE_MS;
     Some(if let Some((run, _)) = facts.state.managed_move(service.name) {
         Outlook { needs_person: Some(is_too_long), ..outlook(format!("{run} moves it"), show(facts)) }
     } else if facts.state.automations.off().is_some() {
@@ -269,12 +267,16 @@ fn takeover(facts: &Facts<'_>) -> Outlook {
                 false => "",
             };
             let is_hopeless = facts.is_down()
+                && facts.missing_need().is_none()
                 && (facts.has_had_its_chance()
                     || !facts.answers(writer)
                     || facts.ports(writer) == Ports::RunOut);
             Outlook {
                 text: Some(format!("{side} could take over{loss}{need}")),
-                next: format!("baton service move {name} --to {side}{flag}"),
+                next: match facts.missing_need() {
+                    Some(need) => format!("baton service show {need}"),
+                    None => format!("baton service move {name} --to {side}{flag}"),
+                },
                 needs_person: (is_hopeless && !service.file.is_automatic).then_some(true),
             }
         }
@@ -444,7 +446,7 @@ fn while_serving(facts: &Facts<'_>) -> Vec<Finding> {
     all.extend(unattended(facts));
     if facts.is_flapping() {
         let text = format!(
-            "{name} has failed over three times in ten minutes. Until the first of them is ten minutes old, it moves only from a primary that is stopped, closed or a standby"
+            "{name} has failed over three times in ten minutes. Until the first of them is ten minutes old, it moves only from a primary that is stopped, lost, closed or a standby"
         );
         all.push(finding(true, text, format!("baton run list --plan {}", Job::Move.plan(name))));
     }

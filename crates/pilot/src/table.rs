@@ -213,7 +213,7 @@ fn synchronize(facts: &Facts<'_>, copies: BTreeSet<String>) -> Orders {
 fn fail_over(facts: &Facts<'_>) -> Orders {
     let is_plainly_down = facts.is(facts.writer, Role::Stopped)
         || facts.is(facts.writer, Role::Standby)
-        || !facts.holds_permit(facts.writer)
+        || if facts.has_data() { !facts.holds_permit(facts.writer) } else { !facts.answers(facts.writer) }
         || facts.ports(facts.writer) == Ports::RunOut;
     let may_move = facts.service.file.is_automatic
         && facts.missing_need().is_none()

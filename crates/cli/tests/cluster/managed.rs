@@ -160,3 +160,20 @@ fn the_services_of_a_lost_region_share_their_messages() {
     cluster.baton(&["service", "move", "--from", "east", "--wait"]).success();
     cluster.wait_until("the end", || told("all services that the loss of east has stopped serve again"));
 }
+
+#[test]
+fn a_service_waits_for_its_need_although_only_their_agent_is_lost() {
+    let mut cluster = Cluster::start(&[("e1", "east"), ("w1", "west")], SHORT_LEASES);
+    let file = service_file(&cluster);
+    let need = file.replace("automatic", "ask").replace("name: web", "name: db").replace("/server-", "/db-");
+    cluster.register("service", "db", &need);
+    cluster.register("service", "web", &file.replace("  failover:", "  needs: [db]\n  failover:"));
+    wait_until_it_runs_only_in(&cluster, "east");
+    cluster.wait_until("db", || cluster.json(&["service", "show", "db"])["health"] == "serving");
+
+    cluster.kill_agent("e1");
+    cluster.wait_until("the reason", || show(&cluster)["problems"].to_string().contains("It needs db"));
+    assert!(!cluster.path("server-west").exists());
+    cluster.baton(&["service", "move", "db", "--to", "west", "--wait"]).success();
+    cluster.wait_until("the move", || cluster.path("server-west").exists());
+}

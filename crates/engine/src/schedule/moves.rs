@@ -72,7 +72,7 @@ impl Transition<'_> {
                 from,
                 to,
                 mode: run.mode,
-                requested: run.started.index,
+                requested: moving.reversed.unwrap_or(run.started.index),
                 end,
             };
             self.services.set_newest_move(&moving.service, newest);

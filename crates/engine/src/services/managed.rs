@@ -77,7 +77,7 @@ impl Task {
             cause: MoveCause::Request(at.index),
             wait: None,
             is_overridden: true,
-            is_reversed: false,
+            reversed: None,
         })
     }
 }

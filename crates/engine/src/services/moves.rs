@@ -24,9 +24,9 @@ pub(crate) struct MoveState {
     pub(crate) wait: Option<Wait>,
     /// A person lets it begin without its needs.
     pub(crate) is_overridden: bool,
-    /// It had ended halfway, and its undo is now the move back.
+    /// It had ended halfway, and since this entry its undo is the move back.
     #[serde(with = "since_6")]
-    pub(crate) is_reversed: bool,
+    pub(crate) reversed: Option<u64>,
 }
 
 /// Why a move does not begin. Each variant names a service.

@@ -119,7 +119,14 @@ impl<'a> Selection<'a> {
             Some(from) => from == region,
             None => !is_wanted(region) && (wanted.is_home || replaces),
         };
-        let left = Vec::from_iter(regions.iter().filter(|region| is_left(region) && self.is_in(region)));
+        let is_half_out = |region: &String| {
+            self.records.rules.manages_services()
+                && wanted.from.is_some()
+                && self.run_leaving(region).is_some_and(|run| !self.active_runs.contains(run))
+        };
+        let left = Vec::from_iter(
+            regions.iter().filter(|region| is_left(region) && (self.is_in(region) || is_half_out(region))),
+        );
         if left.len() > 1 && !wanted.is_home {
             return Err(
                 "it is active in several regions; name the one that it leaves with `--from`".to_owned()

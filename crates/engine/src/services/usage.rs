@@ -46,10 +46,10 @@ impl ServiceUse {
         self.moving = moving.map(Box::new);
     }
 
-    pub(crate) fn reverse_move(&mut self) {
+    pub(crate) fn reverse_move(&mut self, index: u64) {
         if let Some(moving) = &mut self.moving {
             std::mem::swap(&mut moving.from, &mut moving.to);
-            moving.is_reversed = !moving.is_reversed;
+            moving.reversed = moving.reversed.xor(Some(index));
         }
     }
 

@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 use baton_plan::automation::NotificationEvent;
 use serde::{Deserialize, Serialize};
 
-use crate::run::view::summary::listed;
 use crate::triggers::message::{NotificationMessage, Subject};
 
 /// A burst is over after this time without a message.
@@ -57,17 +56,16 @@ impl Bursts {
         self.0.values().filter(|burst| burst.waiting.is_some()).map(|burst| burst.due_ms).min()
     }
 
-    /// The messages whose time has come, each with its notification.
-    pub(crate) fn take_due(&mut self, now_ms: u64) -> Vec<(String, NotificationMessage)> {
+    /// The messages whose time has come, each with its notification and the other subjects that it stands for.
+    pub(crate) fn take_due(&mut self, now_ms: u64) -> Vec<(String, NotificationMessage, Vec<String>)> {
         let due = self.0.iter_mut().filter(|(_, burst)| burst.due_ms <= now_ms);
         due.filter_map(|((notification, _, overview), burst)| {
             let (mut message, others) = (burst.waiting.take()?, std::mem::take(&mut burst.others));
             (burst.due_ms, message.subject) = (now_ms + BURST_MS, None);
             if !others.is_empty() {
-                message.reason += &format!(". This message also stands for {}", listed(&others, ", "));
                 message.next.clone_from(overview);
             }
-            Some((notification.clone(), message))
+            Some((notification.clone(), message, others))
         })
         .collect()
     }

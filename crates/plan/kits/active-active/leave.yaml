@@ -144,7 +144,7 @@ spec:
       uses: haproxy-shift
       with: {balancers: "${params.balancers}", regions: "<<regions>>", server: "<<backend>>/${params.from}", before: 0, percent: 0, skip-silent: true}
     - name: try-return
-      description: Before a drill is undone, the region gets a tenth of its traffic. If it is sick, it stays drained, and the drill calls a person.
+      description: Before a drill is undone, the region gets 10 % of its traffic, and then 50 %. If it is sick, it stays drained, and the drill calls a person.
       needs: [confirm]
       modes: [drill]
       region: ${params.from}
@@ -163,4 +163,3 @@ spec:
           - "<<regions>>"
           - ${params.from}
           - ${params.max-errors}
-          - ${params.watch}

@@ -35,7 +35,7 @@ impl State {
         let is_halfway = halfway.is_some_and(|newest| newest.run == id);
         self.transition_and_wake(at, id, |transition| {
             if is_halfway {
-                transition.run.services.reverse_move();
+                transition.run.services.reverse_move(at.index);
             }
             if !transition.run.queued {
                 let owner = transition.owner(None);

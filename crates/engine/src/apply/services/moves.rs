@@ -425,7 +425,7 @@ impl State {
         let cause = lost.map_or(MoveCause::Request(at.index), |lost| {
             self.loss_of_site(at).unwrap_or(MoveCause::Loss(lost))
         });
-        Some(MoveState { service, from, to, cause, wait: None, is_overridden: false, is_reversed: false })
+        Some(MoveState { service, from, to, cause, wait: None, is_overridden: false, reversed: None })
     }
 
     /// The cause of a move that has just begun for a region that is still lost. Regions that fail together are one site.

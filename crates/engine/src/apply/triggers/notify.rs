@@ -13,6 +13,7 @@ use crate::plans::kind::PlanKind;
 use crate::run::scope;
 use crate::run::state::Run;
 use crate::run::view::calls::Call;
+use crate::run::view::summary::listed;
 use crate::state::State;
 use crate::triggers::message::NotificationMessage;
 
@@ -50,7 +51,10 @@ impl State {
 
     /// Sends the messages that have waited for others of their kind.
     pub(crate) fn send_bursts(&mut self, at: Moment) {
-        for (name, message) in self.automations.bursts.take_due(at.stamp.time_ms) {
+        for (name, mut message, others) in self.automations.bursts.take_due(at.stamp.time_ms) {
+            if !others.is_empty() {
+                message.reason += &format!(". This message also stands for {}", listed(&others, ", "));
+            }
             let names = self.subscribers(message.occasion, |one| one.about.name == name);
             self.send(at, &message, names);
         }

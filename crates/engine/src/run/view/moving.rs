@@ -26,7 +26,7 @@ impl Run {
 
     /// Its status as a move. The undo of a move that had ended halfway is the move back.
     pub fn move_status(&self) -> RunStatus {
-        let is_reversed = self.services.moving().is_some_and(|moving| moving.is_reversed);
+        let is_reversed = self.services.moving().is_some_and(|moving| moving.reversed.is_some());
         if is_reversed && self.status == RunStatus::Undone { RunStatus::Succeeded } else { self.status }
     }
 
