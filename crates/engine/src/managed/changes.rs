@@ -308,7 +308,9 @@ impl ManagedState {
         if !self.remembers_pages(now.time_ms) {
             self.paged.clear();
         }
-        if self.is_asking {
+        if report.page.is_some() {
+            self.asked_until_ms = u64::MAX;
+        } else if self.is_asking && !report.is_asking {
             self.asked_until_ms = now.time_ms;
         }
         self.paged.extend(report.page.iter().map(|page| (page.next.clone(), report.health.serves())));

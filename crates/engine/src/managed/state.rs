@@ -13,7 +13,7 @@ use crate::managed::orders::{Health, Question};
 use crate::managed::share::Share;
 use crate::managed::status::Status;
 
-/// A question that returns within this time is not paged again.
+/// A question that returns within this time is paged again only once that time is over.
 const PAGE_MEMORY_MS: u64 = 60_000;
 
 /// The record of a managed service. Times are cluster times.
@@ -43,7 +43,7 @@ pub struct ManagedState {
     pub(crate) served: Option<Stamp>,
     /// It needs a person.
     pub is_asking: bool,
-    /// Until when it last needed a person.
+    /// Until when it last needed a person. The largest number while the question of a page is open.
     pub(super) asked_until_ms: u64,
     /// The commands that the pages of that time have named, each with whether the service served then.
     pub(super) paged: BTreeSet<(String, bool)>,
@@ -198,7 +198,7 @@ impl ManagedState {
     }
 
     pub(super) fn remembers_pages(&self, now_ms: u64) -> bool {
-        self.is_asking || now_ms < self.asked_until_ms + PAGE_MEMORY_MS
+        now_ms < self.asked_until_ms.saturating_add(PAGE_MEMORY_MS)
     }
 
     /// Whether people were called with the command of this question. An outage calls them once more.
@@ -236,5 +236,27 @@ impl ManagedState {
             Standing::Copy => self.history.loss_ms(position, end),
             _ => None,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::managed::Report;
+
+    #[test]
+    fn a_question_that_returns_and_stays_is_paged_again() {
+        let (question, mut record) =
+            (Question { text: "down".into(), next: "move".into() }, ManagedState::default());
+        for (time_ms, is_asking, page) in
+            [(0, true, Some(question.clone())), (200_000, false, None), (210_000, true, None)]
+        {
+            assert_eq!(record.has_paged(&question, Health::Down, time_ms), page.is_none());
+            record.note_report(
+                &Report { health: Health::Down, is_asking, page },
+                Stamp { time_ms, wall_ms: 0 },
+            );
+        }
+        assert!(!record.has_paged(&question, Health::Down, 260_000));
     }
 }
