@@ -59,17 +59,17 @@ fn failing_over_postgres() {
     // Like /tmp, because root runs the databases as another user.
     fs::set_permissions(reader.path(""), Permissions::from_mode(0o1777)).expect("permissions");
     for heading in ["Start two databases and a cluster", "Apply the kit", "Lose east, and fail over"] {
-        reader.follow_section("cluster/postgres.md", heading);
+        reader.follow_section("cluster/postgres-kit.md", heading);
     }
-    let mut blocks = blocks("cluster/postgres.md");
+    let mut blocks = blocks("cluster/postgres-kit.md");
     blocks.retain(|block| block.section == "Rebuild east, and move back");
     let clean_up = blocks.split_off(blocks.len() - 1);
-    reader.run_blocks("cluster/postgres.md", blocks);
+    reader.run_blocks("cluster/postgres-kit.md", blocks);
     let output = reader.read("terminal");
     assert!(output.contains(" second\n(2 rows)"), "{output}");
     assert!(output.contains("shop: nothing"), "{output}");
     assert!(!output.contains("is not live"), "{output}");
-    reader.run_blocks("cluster/postgres.md", clean_up);
+    reader.run_blocks("cluster/postgres-kit.md", clean_up);
 }
 
 #[test]
