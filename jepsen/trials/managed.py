@@ -325,20 +325,33 @@ def idle_cost(shop: Shop) -> None:
 tutorials = Group("tutorial", ["curl"], lambda world: world)
 
 
-@tutorials.trial(suite=Suite.TEST)
-def own_service(world: World) -> None:
-    blocks = re.findall(r"(?ms)^```sh\n(.*?)^```", (PROJECT / "cluster/own-service.md").read_text())
-    script = "".join(blocks).replace("/tmp/notes", f"{ROOT}/notes")
-    assert len(blocks[1].split("END")[1].strip("'\n").splitlines()) <= 15
+def follow_guide(page: str, folder: str) -> str:
+    """Runs the commands of a page in one shell, and returns their output."""
+    blocks = re.findall(r"(?ms)^```sh\n(.*?)^```", (PROJECT / "cluster" / page).read_text())
+    script = "".join(blocks).replace(f"/tmp/{folder}", f"{ROOT}/{folder}")
+    assert len(script.split("END")[1].strip("'\n").splitlines()) <= 15
     environment = os.environ | {"HOME": str(ROOT), "XDG_CONFIG_HOME": str(ROOT / "config")}
     with open(ROOT / "terminal.log", "w") as terminal:
         command = [*inside("east"), "timeout", "--foreground", "300", "bash", "-exc", script]
         done = subprocess.run(command, cwd=PROJECT, env=environment, stdout=terminal, stderr=terminal, start_new_session=True)
     printed = (ROOT / "terminal.log").read_text()
     assert done.returncode == 0, printed[-3000:]
-    assert all(text in printed for text in ("notes-start-1", "\neast is closed\n", "\nfirst\nsecond\nthird\n")), printed
     assert "baton-lease" not in run(*inside("east"), "nft", "list", "tables")
     assert not find_processes("keeper")
+    return printed
+
+
+@tutorials.trial(suite=Suite.TEST)
+def own_service(world: World) -> None:
+    printed = follow_guide("own-service.md", "notes")
+    assert all(text in printed for text in ("notes-start-1", "\neast is closed\n", "\nfirst\nsecond\nthird\n")), printed
+
+
+@tutorials.trial(suite=Suite.TEST, needs=("/usr/lib/postgresql/15/bin/initdb",))
+def postgres(world: World) -> None:
+    printed = follow_guide("postgres.md", "shop")
+    expected = ("\nshop is serving\n", "\neast is closed\n", "\nshop is degraded\n", " first\n second\n(2 rows)", "acknowledged writes are missing")
+    assert all(text in printed for text in expected), printed
 
 
 group.trials |= tutorials.trials

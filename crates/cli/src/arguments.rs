@@ -13,7 +13,7 @@ use clap::{CommandFactory, Parser, Subcommand};
 use crate::commands::{
     access, agent, apply, audit, automation, cert, cluster, completion, console, context, data, dev, drill,
     keeper, lock, login, notification, plan, ready, region, report, resource, run, server, service, signal,
-    trigger,
+    status, trigger,
 };
 use crate::demo;
 use crate::failure::{Exit, Failure};
@@ -36,7 +36,7 @@ Exit codes:
 
 With -o json, data and errors are JSON: data on stdout, errors on stderr.";
 
-/// Runs recovery plans across regions, and finishes them even if its own leader dies.
+/// Keeps services serving across regions, and finishes each recovery even if its own leader dies.
 ///
 /// A cluster of coordinators stores the runs, and agents in each region execute the steps. If the leader dies during a
 /// run, another coordinator takes over. No step with `idempotent: false` is repeated.
@@ -67,7 +67,12 @@ pub(crate) enum Command {
     Agent(agent::AgentArgs),
     /// Run a keeper, which closes the ports of a service on this host when its lease ends
     Keeper(keeper::KeeperArgs),
-    /// Open the web console to follow runs and make decisions
+    /// Show what is down, what Baton is doing, and what needs a person
+    ///
+    /// Exit codes: 3 with --strict, a service is not `serving`; 5 Baton has no leader. `-o name` prints the services
+    /// that are not `serving`.
+    Status(status::StatusArgs),
+    /// Open the web console to see services, follow runs and make decisions
     ///
     /// The console runs on this machine, acts in your name, and works as long as one coordinator can be reached. The
     /// printed address contains a key, and whoever has it acts in your name.
@@ -151,6 +156,7 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
         Command::Server(arguments) => server::run(arguments).await,
         Command::Agent(arguments) => agent::run(arguments).await,
         Command::Keeper(arguments) => keeper::run(arguments).await,
+        Command::Status(arguments) => status::run(arguments).await,
         Command::Apply(arguments) => apply::run(arguments).await,
         Command::Context(command) => context::run(command),
         Command::Plan(command) => plan::run(command).await,

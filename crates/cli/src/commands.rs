@@ -28,6 +28,7 @@ pub(crate) mod run;
 pub(crate) mod server;
 pub(crate) mod service;
 pub(crate) mod signal;
+pub(crate) mod status;
 pub(crate) mod trigger;
 
 use tokio::signal::unix::{self, SignalKind};

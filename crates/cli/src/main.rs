@@ -3,6 +3,7 @@
 //! | question | where it is answered |
 //! |---|---|
 //! | Which commands are there, and which flags do they have? | `arguments`; `commands` has one file for each command or group, and the shared flags in `flags` |
+//! | What does `baton status` say? | `render::summary` |
 //! | Which exit code does an error have? Which does a run have? | `failure`; `follow::exit` |
 //! | Is the output a table, JSON or YAML? | `output::format`; `output` prints data, and `output::stderr` messages |
 //! | What does a table look like? | `render`, which has no side effects; `render::status` has the glyph and colour of each status |

@@ -23,6 +23,7 @@ mod runs;
 mod services;
 mod shared;
 mod status;
+mod summary;
 mod tree;
 mod triggers;
 mod upgrade;
@@ -45,8 +46,9 @@ pub(crate) use moves::{format_move_counts, render_move_questions};
 pub(crate) use reason::{approval_progress, status_details};
 pub(crate) use remaining_effects::{has_undone_effects, join_names, remaining_effects, run_badge};
 pub(crate) use remaining_time::{forecast, objective_warning, remaining_time};
-pub(crate) use services::{ServiceSet, limit_warning};
+pub(crate) use services::ServiceSet;
 pub(crate) use status::{StatusStyle, reason_suffix, status_verb};
+pub(crate) use summary::Summary;
 pub(crate) use tree::{Branch, MAX_SIMILAR_STEPS, MAX_UNFOLDED_STEPS, is_notable, status_label, tree};
 pub(crate) use triggers::{AutomationDetails, AutomationSwitch, ScoredTest};
 

@@ -12,7 +12,7 @@ fn title(metric: &str) -> String {
         Some(name) => ("time since ", name),
         None => ("", name),
     };
-    let units = ["_total", "_bytes", "_seconds"];
+    let units = ["_total", "_bytes", "_seconds", "_ratio"];
     let name = units.iter().fold(name, |name, unit| name.strip_suffix(unit).unwrap_or(name));
     let title = format!("{before}{}", name.replace('_', " "));
     format!("{}{}", title[..1].to_uppercase(), &title[1..])
@@ -47,9 +47,12 @@ fn the_dashboard_shows_every_metric() {
                 (format!("time() - (max by ({by}) ({of}) > 0)"), "s")
             }
             name if name.ends_with("_seconds") => (format!("max by ({by}) ({of})"), "s"),
+            name if name.ends_with("_ratio") => (format!("min by ({by}) ({of})"), "percentunit"),
+            name if name.ends_with("_health") => (format!("sum by (health) (max by ({by}) ({of}))"), "short"),
             name if name.ends_with("_bytes") => (format!("max by ({by}) ({of})"), "bytes"),
             _ => (format!("max by ({by}) ({of})"), "short"),
         };
+        let by = if name.ends_with("_health") { "health" } else { by };
         let legend: Vec<_> = by.split(',').map(|label| format!("{{{{{label}}}}}")).collect();
         json!({
             "id": at + 1, "type": "timeseries", "title": title(&name),

@@ -18,6 +18,7 @@ use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 use serde_json::Value;
 use tempfile::TempDir;
 
+const FIRST_PLAN: &str = "cluster/first-plan.md";
 const EXAMPLES: &str = "cluster/scenarios/README.md";
 
 /// Page, beginning of the block, and why it is not run.
@@ -27,7 +28,7 @@ const NOT_RUN: [(&str, &str, &str); 6] = [
     ("cluster/drills.md", "baton drill", "has a limit for time; cluster/drills.rs runs it without one"),
     ("cluster/drills.md", "baton plan", "needs a plan that these pages do not register"),
     ("cluster/members.md", "baton agent remove", "the agent is live, and the next pages need it"),
-    ("README.md", "cargo build", "cargo has built the binary already"),
+    (FIRST_PLAN, "cargo build", "cargo has built the binary already"),
 ];
 
 /// The hosts of the manual for operators. Each becomes a loopback address with folders of its own.
@@ -43,7 +44,7 @@ const PATIENCE: Duration = Duration::from_secs(120);
 fn plans_and_runs() {
     let mut reader = Reader::new();
     std::os::unix::fs::symlink(project().join("cluster"), reader.path("cluster")).expect("a link");
-    for page in ["README.md", "cluster/plans/README.md", "cluster/outage.md", EXAMPLES, "cluster/apply.md"] {
+    for page in ["README.md", FIRST_PLAN, "cluster/plans/README.md", "cluster/outage.md", EXAMPLES, "cluster/apply.md"] {
         reader.follow(page);
     }
     assert_eq!(reader.read("baton/greetings"), "hello\n", "the leader was killed, and nothing was repeated");
@@ -175,7 +176,7 @@ impl Reader {
                         NOT_RUN.iter().any(|(of, start, _)| *of == page && block.text.starts_with(start));
                     assert!(told, "{place}: say in NOT_RUN why this is not run");
                 }
-                "yaml" | "ini" | "text" => {}
+                "yaml" | "ini" | "text" | "mermaid" => {}
                 other => panic!("{place}: `{other}` does not say whether this is run"),
             }
         }

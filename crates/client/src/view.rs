@@ -48,7 +48,9 @@ pub use run::{
     Cancellation, Chance, DecisionResult, Forecast, LaterRecovery, ObjectiveStatus, Objectives, Recovery,
     RunList, RunSummary, RunView, StartedRun,
 };
-pub use service::{Service, ServiceDetails, ServiceLease, ServiceLimits, ServiceList, ServiceSide};
+pub use service::{
+    Service, ServiceDetails, ServiceLease, ServiceLimits, ServiceList, ServiceSide, ServiceWork,
+};
 pub use shared::{
     ChangeResult, Holder, Lock, LockList, LossDeclaration, Region, RegionList, Resource, ResourceList,
 };

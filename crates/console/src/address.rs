@@ -28,6 +28,10 @@ pub(crate) fn step_search(run: &str, text: &str) -> String {
     format!("{}/steps?find={}", self::run(run), encode(text))
 }
 
+pub(crate) fn service(service: &str) -> String {
+    format!("/services/{}", encode(service))
+}
+
 pub(crate) fn plan(plan: &str) -> String {
     format!("/plans/{}", encode(plan))
 }

@@ -1,9 +1,10 @@
 //! A status as a glyph, a word and a colour. The colour shows who has to act.
 
 use baton_client::view::{
-    Agent, AgentStatus, ObjectiveStatus, Region, RegionStatus, RunStatus, RunSummary, RunView, StepStatus,
-    StepView, Verdict,
+    Agent, AgentStatus, Health, ObjectiveStatus, Region, RegionStatus, RunStatus, RunSummary, RunView,
+    Service, StepStatus, StepView, Verdict,
 };
+use baton_report::services::Duty;
 use maud::{Markup, Render, html};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -86,6 +87,29 @@ pub(crate) fn objective_badge(status: ObjectiveStatus) -> Badge {
         ObjectiveStatus::AtRisk => Badge::new("bad", "risk", "at risk"),
         ObjectiveStatus::Unlikely => Badge::new("bad", "risk", "likely to be missed"),
         ObjectiveStatus::Missed => Badge::new("bad", "risk", "missed"),
+    }
+}
+
+pub(crate) fn health_badge(service: &Service) -> Badge {
+    let (class, glyph) = match service.health() {
+        Health::Serving => ("done", "done"),
+        Health::Degraded => ("you", "risk"),
+        Health::Paused => ("rest", "asks"),
+        Health::Down => ("bad", "failed"),
+        _ => ("bad", "probing"),
+    };
+    Badge::new(
+        class,
+        glyph,
+        format!("{}{}", service.health, if service.needs_person { ", needs a person" } else { "" }),
+    )
+}
+
+pub(crate) fn duty_badge(duty: Duty, word: &str) -> Badge {
+    match duty {
+        Duty::Serves => Badge::new("done", "done", word),
+        Duty::StandsBy => Badge::new("rest", "wait", word),
+        _ => Badge::new("bad", "failed", word),
     }
 }
 

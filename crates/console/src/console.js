@@ -165,7 +165,11 @@ function connect() {
     applyPatch(JSON.parse(event.data));
   });
   updates.addEventListener("open", () => showConnection(true));
+  // A busy console ends the stream on purpose, and the browser asks again after a pause.
+  let isPolling = false;
+  updates.addEventListener("poll", () => (isPolling = true));
   updates.addEventListener("error", () => {
+    if (isPolling) return void (isPolling = false);
     showConnection(false);
     moveToPeer();
     if (updates.readyState === EventSource.CLOSED) setTimeout(reconnect, 1000);
@@ -195,7 +199,7 @@ async function moveToPeer() {
 }
 
 // Browsers open at most six connections to one server, so hidden pages disconnect. The overview stays connected, because its
-// title shows new questions.
+// title shows outages and new questions.
 document.addEventListener("visibilitychange", () => {
   if (!page.live || location.pathname === "/") return;
   updates.close();

@@ -17,6 +17,7 @@ use crate::pages::PageId;
 use crate::pages::form::{Draft, Fields, Notice};
 use crate::pages::moves::question_id;
 use crate::pages::plan::START_CHOICES;
+use crate::pages::service::decisions::Decision;
 use crate::{address, decision, format};
 
 fn field<'a>(fields: &'a Fields, name: &str) -> &'a str {
@@ -158,6 +159,43 @@ pub(crate) async fn decide_moves(State(app): AppState, Form(fields): Form<Fields
     };
     let result = result.await;
     respond(&app, (PageId::Home, None), fields, result).await
+}
+
+/// Moves, pauses or resumes a service, or accepts the loss of a move.
+pub(crate) async fn steer_service(
+    State(app): AppState,
+    Path(name): Path<String>,
+    Form(fields): Form<Fields>,
+) -> Response {
+    let result = async {
+        let (client, origin) = (&app.console.client, origin(&app, &fields)?);
+        let service = client.get_service(&name, false).await?.service;
+        let choice = Some(field(&fields, "choice"))
+            .filter(|choice| !choice.is_empty())
+            .ok_or_else(missing_choice_error)?;
+        let decision = Decision::all(&service).into_iter().find(|decision| decision.value() == choice);
+        let decision = decision.ok_or_else(|| {
+            Notice::Refusal(format!("{name} has changed, and no longer offers that choice"))
+        })?;
+        require_confirmation(Vec::from_iter(decision.danger(&service)), &fields)?;
+        let at = |revision: u64| format!("{}?at={revision}", address::service(&name));
+        let mut options = MoveOptions::default();
+        options.services.push(name.clone());
+        match decision {
+            Decision::Pause => return Ok(at(client.pause_service(&name, "", &origin).await?.revision)),
+            Decision::Resume => return Ok(at(client.resume_service(&name, "", &origin).await?.revision)),
+            Decision::Enter(region) => options.to = Some(region),
+            Decision::Leave(region) => options.from = Some(region),
+            Decision::AcceptLoss(region) => (options.to, options.accept_loss) = (Some(region), true),
+        }
+        let list = client.move_services(&options, &origin).await?;
+        match list.moves.into_iter().find(|one| one.status() == MoveStatus::Refused) {
+            Some(refused) => Err(Notice::Refusal(refused.reason.unwrap_or_default())),
+            None => Ok(at(list.revision)),
+        }
+    };
+    let result = result.await;
+    respond(&app, (PageId::Service(name), None), fields, result).await
 }
 
 /// Starts a plan.

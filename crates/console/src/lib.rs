@@ -1,4 +1,4 @@
-//! The console: web pages that show open questions and the state of runs, and that take decisions.
+//! The console: web pages that show services, open questions and runs, and that take decisions.
 //!
 //! Pages are rendered on the server and work without JavaScript; `console.js` keeps them up to date. The console reaches the
 //! cluster only through [`baton_client`], so it works as long as one coordinator answers.
@@ -16,7 +16,8 @@
 //! | Which word and colour does a status have? | `badge` |
 //! | How is text from users kept from disturbing a page? | `text` |
 //! | Where are the navigation bar and the cards? | `pages::layout` |
-//! | Which services come first, and what does a default from a service stand for? | `pages::services` |
+//! | How are services drawn, and which decisions does one offer? | `pages::services` for the overview; `pages::service` |
+//! | What does a default from a service stand for? | `pages::defaults` |
 //! | Is a plan shown as ready, and has it succeeded recently? | `pages::readiness`, `pages::track_record` |
 //! | What did Baton do overnight? | `pages::firings` |
 //! | Where does a step go in a graph, and when are steps folded? | `pages::graph` |

@@ -3,6 +3,7 @@
 mod automation;
 mod cluster;
 mod data;
+mod defaults;
 mod drills;
 mod firings;
 pub(crate) mod form;
@@ -22,6 +23,7 @@ pub(crate) mod run;
 pub(crate) mod runs;
 mod scale;
 pub(crate) mod search;
+pub(crate) mod service;
 mod services;
 mod svg;
 mod table;
@@ -42,6 +44,7 @@ use page_clock::PageClock;
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) enum PageId {
     Home,
+    Service(String),
     Runs(runs::RunQuery),
     Run(String),
     Plans,
@@ -56,6 +59,7 @@ impl PageId {
     pub(crate) fn live_address(&self) -> String {
         match self {
             PageId::Run(id) => format!("{}/live", address::run(id)),
+            PageId::Service(name) => format!("{}/live", address::service(name)),
             PageId::Plan(name) => format!("{}/live", address::plan(name)),
             PageId::Runs(query) => format!("/live{}", query.address()),
             _ => format!("/live{}", self.section().trim_end_matches('/')),
@@ -65,7 +69,7 @@ impl PageId {
     /// The entry of the navigation bar that the page belongs to.
     pub(crate) fn section(&self) -> &'static str {
         match self {
-            PageId::Home => "/",
+            PageId::Home | PageId::Service(_) => "/",
             PageId::Runs(_) | PageId::Run(_) => "/runs",
             PageId::Plans | PageId::Plan(_) => "/plans",
             PageId::Drills => "/drills",
@@ -87,6 +91,7 @@ impl PageId {
 #[derive(Debug, Clone)]
 pub(crate) enum PageData {
     Home(Arc<home::Data>),
+    Service(Arc<service::Data>),
     Runs(Arc<runs::Data>),
     Run(run::Data),
     Plans(Arc<plans::Data>),
@@ -103,6 +108,9 @@ impl PageData {
             PageId::Home => {
                 let before = if let Some(Self::Home(before)) = before { Some(&**before) } else { None };
                 Self::Home(home::Data::fetch(client, before).await?.into())
+            }
+            PageId::Service(name) => {
+                Self::Service(service::Data::fetch(client, name, before.is_none()).await?.into())
             }
             PageId::Runs(query) => Self::Runs(runs::Data::fetch(client, query).await?.into()),
             PageId::Run(id) => Self::Run(run::Data::new(client.get_run(id, false).await?.into(), &[])),
@@ -129,6 +137,7 @@ impl PageData {
             Self::Run(data) => Self::Run(data.into_stale()),
             Self::Home(data) => Self::Home(Arc::unwrap_or_clone(data).into_stale().into()),
             Self::Cluster(data) => Self::Cluster(Arc::unwrap_or_clone(data).into_stale().into()),
+            Self::Service(data) => Self::Service(Arc::unwrap_or_clone(data).into_stale().into()),
             data => data,
         }
     }
@@ -145,6 +154,7 @@ impl PageData {
     /// Whether the data includes the change at this log index. True for pages to which no form leads back.
     pub(crate) fn has_revision(&self, revision: u64) -> bool {
         match self {
+            Self::Service(data) => data.revision() >= revision,
             Self::Automation(data) => data.revision() >= revision,
             Self::Cluster(data) => data.revision() >= revision,
             data => data.revision().is_none_or(|own| own >= revision),
@@ -161,6 +171,7 @@ impl PageData {
         let clock = PageClock(with_clocks.then(|| self.now_ms()));
         match self {
             Self::Home(data) => data.render(clock, forms),
+            Self::Service(data) => data.render(clock, forms),
             Self::Runs(data) => data.render(clock, forms),
             Self::Run(data) => data.render(clock, forms),
             Self::Plans(data) => data.render(),

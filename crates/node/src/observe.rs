@@ -167,11 +167,34 @@ fn sample(labels: Vec<(&'static str, String)>, number: u64) -> Sample {
 /// Where services are active. A region in which that is unknown has no sample, so sums count only what is certain.
 fn service_metrics(state: &State) -> Vec<Metric> {
     let (mut active, mut problems, mut health) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut asking, mut outage, mut available, mut loss) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
     let now = state.stamp_at(wall_ms());
     for (name, status) in state.service_names().filter_map(|name| Some((name, state.service_status(name)?))) {
         let service = || ("service", name.to_owned());
         let Some(decision) = baton_pilot::decide(state, name, now) else { continue };
         problems.push(sample(vec![service()], decision.problems.len() as u64));
+        asking.push(sample(vec![service()], decision.question.is_some().into()));
+        let since = |wall_ms: i64| u64::try_from(now.wall_ms.saturating_sub(wall_ms)).unwrap_or(0);
+        outage.push(Sample {
+            labels: vec![service()],
+            value: count(decision.down_since_wall_ms.map_or(0, since)) / 1e3,
+        });
+        available.extend(state.service(name).filter(|_| state.rules().watches_clients()).map(
+            |(_, record)| {
+                let (since_ms, down_ms) = record.clients().downtime(now.wall_ms);
+                Sample {
+                    labels: vec![service()],
+                    value: 1.0 - count(down_ms) / count(since(since_ms).max(down_ms).max(1)),
+                }
+            },
+        ));
+        if let Some(managed) = state.managed(name, now).filter(|managed| managed.file.has_data()) {
+            let copies = managed.file.sides.iter().filter(|side| managed.writer() != Some(&side.region));
+            loss.extend(copies.filter_map(|side| {
+                let labels = vec![service(), ("region", side.region.clone())];
+                Some(Sample { labels, value: count(managed.loss_ms(&side.region)?) / 1e3 })
+            }));
+        }
         health.extend(Health::ALL.map(|one| {
             sample(vec![service(), ("health", one.word().to_owned())], u64::from(one == decision.health))
         }));
@@ -186,6 +209,22 @@ fn service_metrics(state: &State) -> Vec<Metric> {
             active,
         ),
         Metric::gauges("service_health", "Whether a service has this health", health),
+        Metric::gauges("service_needs_person", "Whether a service waits for a person", asking),
+        Metric::gauges(
+            "service_outage_seconds",
+            "For how long a service has been down; 0 while it is not",
+            outage,
+        ),
+        Metric::gauges(
+            "service_availability_ratio",
+            "The share of the last 30 days in which a service was not down",
+            available,
+        ),
+        Metric::gauges(
+            "service_loss_seconds",
+            "The time of writes that a move to a side would lose; absent if unknown",
+            loss,
+        ),
         Metric::gauges("service_problems", "How many problems a service has", problems),
         Metric::gauges(
             "service_lease_timed",

@@ -99,7 +99,9 @@ pub fn client_news(
                 .collect(),
         ));
     }
-    judged.canary_page().filter(|_| !clients.is_paged).map(ClientNews::Page)
+    // A managed service has its own questions.
+    let Judged::Handwritten(one) = judged else { return None };
+    one.canary_page().filter(|_| !clients.is_paged).map(ClientNews::Page)
 }
 
 /// Since when all senders have failed, by the log. A new leader has no report yet.

@@ -8,18 +8,21 @@
 //! | Does the service serve? Which side could take over? When is a run due again? | `facts` |
 //! | How healthy is a service? What do the results of its canary mean? | `health`, `canary` |
 //! | Who sends the canary? When does an outage begin and end? | `clients` |
-//! | What is wrong, and when does that call a person? | `problems` |
+//! | What is wrong, and when does that call a person? | `problems`; `handwritten` for services with plans of their own |
+//! | What is Baton doing for a service? | `work` |
 //! | Which side of an active-active service gets traffic? | `traffic` |
 //! | How often is `status` asked? When is the permit timed? | `watch` |
 
 mod canary;
 mod clients;
 mod facts;
+mod handwritten;
 mod health;
 mod problems;
 mod table;
 mod traffic;
 mod watch;
+mod work;
 
 use baton_engine::managed::{Health, Order, Question, Report};
 use baton_engine::readiness::Problem;
@@ -31,6 +34,7 @@ use crate::health::Judged;
 pub use crate::table::{ROWS, Row};
 pub use crate::traffic::{TRAFFIC_ROWS, risks_of_draining};
 pub use crate::watch::{can_take_over, due_sides};
+pub use crate::work::work;
 
 /// What the pilot makes of a service.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -42,7 +46,7 @@ pub struct Decision {
     pub down_since_wall_ms: Option<i64>,
     /// What is wrong, the most urgent first.
     pub problems: Vec<Problem>,
-    /// The first problem that needs a person.
+    /// The first problem, if that needs a person.
     pub question: Option<Question>,
     /// What shall happen now. A service with handwritten plans gets no orders.
     pub orders: Vec<Order>,
@@ -58,16 +62,13 @@ pub fn decide(state: &State, name: &str, now: Stamp) -> Option<Decision> {
 /// The same with other rows, so that a search can show why each row is needed.
 pub fn decide_by(rows: &[Row], state: &State, name: &str, now: Stamp) -> Option<Decision> {
     let judged = Judged::of(state, name, now)?;
-    let findings = judged.findings();
-    let question =
-        findings.iter().find(|finding| finding.needs_person).map(|finding| finding.question.clone());
-    let mut problems = Vec::from_iter(findings.into_iter().map(|finding| Problem {
+    let mut findings = judged.findings();
+    findings.sort_by_key(|finding| !finding.needs_person);
+    let question = findings.first().filter(|first| first.needs_person).map(|first| first.question.clone());
+    let problems = Vec::from_iter(findings.into_iter().map(|finding| Problem {
         region: finding.region,
         ..Problem::new(finding.question.text, finding.question.next)
     }));
-    if let Judged::Handwritten(_) = judged {
-        problems.extend(state.service_status(name)?.problems);
-    }
     let health = match judged.health() {
         Health::Serving if !problems.is_empty() => Health::Degraded,
         health => health,

@@ -190,6 +190,10 @@ pub(crate) fn cause(facts: &Facts<'_>) -> String {
     }
 }
 
+pub(crate) fn format_outage(name: &str, is_certain: bool, cause: &str) -> String {
+    format!("{name} {}: {cause}", if is_certain { "is down" } else { "may be down" })
+}
+
 /// What follows from an outage.
 struct Outlook {
     text: Option<String>,
@@ -215,7 +219,7 @@ fn outage(facts: &Facts<'_>) -> Option<Finding> {
         [Job::Start, Job::Move].into_iter().find_map(|job| Some((job, last_failure(facts, job, writer)?)));
     let is_failing = failure.as_ref().is_some_and(|(job, _)| keeps_failing(facts, *job, writer));
     let Outlook { text, next, needs_person } = delay(facts).unwrap_or_else(|| takeover(facts));
-    let state = format!("{name} {}: {}", if is_down { "is down" } else { "may be down" }, cause(facts));
+    let state = format_outage(name, is_down, &cause(facts));
     let sentences = [state].into_iter().chain(failure.map(|(_, why)| why)).chain(text);
     Some(finding(needs_person.unwrap_or(is_late || is_failing), Vec::from_iter(sentences).join(". "), next))
 }
@@ -257,23 +261,25 @@ fn takeover(facts: &Facts<'_>) -> Outlook {
                 .loss_ms(side)
                 .map(|ms| format!(", and would lose up to {}", format(ms.next_multiple_of(100))))
                 .unwrap_or_default();
-            let need = facts
-                .missing_need()
-                .map(|need| format!(". It needs {need}, which does not serve yet"))
-                .unwrap_or_default();
+            let need = facts.missing_need();
             let flag = match facts.fails_clients() && facts.serves() == Some(true) {
                 _ if side == writer => " --accept-loss",
                 true => " --mode ungraceful",
                 false => "",
             };
             let is_hopeless = facts.is_down()
-                && facts.missing_need().is_none()
+                && need.is_none()
                 && (facts.has_had_its_chance()
                     || !facts.answers(writer)
                     || facts.ports(writer) == Ports::RunOut);
             Outlook {
-                text: Some(format!("{side} could take over{loss}{need}")),
-                next: match facts.missing_need() {
+                text: Some(match need {
+                    Some(need) => {
+                        format!("{side} could take over{loss}. It needs {need}, which does not serve yet")
+                    }
+                    None => format!("{side} could take over{loss}"),
+                }),
+                next: match need {
                     Some(need) => format!("baton service show {need}"),
                     None => format!("baton service move {name} --to {side}{flag}"),
                 },
@@ -386,7 +392,7 @@ fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Finding> {
         }
         None => return None,
     };
-    Some(finding(false, format!("{name} could not fail over to {region}: {why}"), next))
+    Some(finding(false, format!("{name} cannot fail over to {region}: {why}"), next))
 }
 
 /// Automation is off, or a part of the service is not registered.
@@ -427,7 +433,7 @@ fn while_serving(facts: &Facts<'_>) -> Vec<Finding> {
     if facts.others().next().is_some() && !facts.others().any(|region| service.may_take_over(region)) {
         all.push(finding(
             false,
-            format!("{name} could not fail over, because all other sides have `failover: never`"),
+            format!("{name} cannot fail over, because all other sides have `failover: never`"),
             "baton apply FILE",
         ));
     }

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use baton_engine::Command;
 use baton_engine::managed::{Order, Role, Wish};
+use baton_pilot::Decision;
 
 use crate::faults::Fault;
 use crate::server::Commit;
@@ -44,6 +45,8 @@ pub(crate) enum Harm {
     NeedlessQuestion(String),
     /// The commands that the questions name do not make it whole.
     NoWayOn(String),
+    /// A problem names this command, and the engine would refuse it.
+    RefusedHint(String),
 }
 
 /// What clients were promised.
@@ -169,6 +172,17 @@ impl World {
 
     pub(crate) fn judge_orders(&mut self, name: &str, orders: &[Order]) {
         self.require(!(self.is_paused(name) && orders.iter().any(Order::starts_run)), Harm::RunDuringPause);
+    }
+
+    /// Tries each command when it is first suggested.
+    pub(crate) fn judge_hints(&mut self, decision: &Decision, earlier: Option<&Decision>) {
+        let is_new =
+            |next: &&String| earlier.is_none_or(|one| one.problems.iter().all(|old| old.next != **next));
+        for next in decision.problems.iter().map(|problem| &problem.next).filter(is_new) {
+            if let Some(why) = crate::hints::refusal(&self.state, self.index, self.now(), next) {
+                self.require(false, Harm::RefusedHint(format!("{next}: {why}")));
+            }
+        }
     }
 
     /// Judges a world in which nothing changes any more, although its faults last.

@@ -6,6 +6,7 @@
 mod agent;
 mod canary;
 mod faults;
+mod hints;
 mod keeper;
 mod laws;
 mod server;

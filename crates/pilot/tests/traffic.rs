@@ -75,6 +75,7 @@ struct Shop {
     sides: Vec<Side>,
     balancers: usize,
     health: Health,
+    hints: Vec<String>,
     story: Vec<(u64, Fault)>,
     harmed_for: u64,
 }
@@ -99,6 +100,7 @@ impl Shop {
             sides: vec![Side { shares: [100; 2], ..Side::default() }; sides],
             balancers: 2,
             health: Health::Unknown,
+            hints: Vec::new(),
             story: Vec::new(),
             harmed_for: 0,
         };
@@ -236,6 +238,16 @@ impl Shop {
         }
         let decision = baton_pilot::decide_by(&self.rows, &self.state, "shop", now).unwrap();
         self.health = decision.health;
+        let hints = Vec::from_iter(decision.problems.into_iter().map(|problem| problem.next));
+        for hint in hints.iter().filter(|hint| !self.hints.contains(hint)) {
+            assert_eq!(
+                crate::hints::refusal(&self.state, self.index, now, hint),
+                None,
+                "{hint}: {:?}",
+                self.story
+            );
+        }
+        self.hints = hints;
         if !decision.orders.is_empty() {
             let (generation, salt) =
                 (self.state.service("shop").unwrap().1.generation, self.index.to_string());

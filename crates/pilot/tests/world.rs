@@ -72,7 +72,7 @@ pub(crate) struct World {
     pub(crate) has_quorum: bool,
     pub(crate) term: u64,
     pub(crate) term_began_ms: u64,
-    index: u64,
+    pub(crate) index: u64,
     pub(crate) now_ms: u64,
     pub(crate) hosts: Vec<Host>,
     /// The side to which the application's clients are sent.
@@ -348,7 +348,7 @@ impl World {
         if self.state.next_deadline_ms().is_some_and(|due_ms| due_ms <= self.now_ms) {
             self.propose(Command::Tick);
         }
-        self.decisions.clear();
+        let earlier = std::mem::take(&mut self.decisions);
         for name in self.services() {
             let due = baton_pilot::due_sides(&self.state, name, self.now());
             Vec::from_iter(self.sides().filter(|side| due.contains(&REGIONS[*side])))
@@ -356,6 +356,7 @@ impl World {
                 .for_each(|side| self.ask_status(name, side));
             let decision =
                 baton_pilot::decide_by(self.rows, &self.state, name, self.now()).expect("a service");
+            self.judge_hints(&decision, earlier.get(self.decisions.len()));
             if !decision.orders.is_empty() {
                 self.judge_orders(name, &decision.orders);
                 let (generation, salt) =

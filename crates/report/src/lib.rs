@@ -7,6 +7,7 @@
 //! | How much data did a run lose? | `data_loss` |
 //! | What does a report say to people? | `facts`; [`html`], [`markdown`] |
 //! | What is the receipt of an outage? How are the requests of a drill drawn? | `clients`; [`plot`] |
+//! | What does a headline say about services? Which word does a side get? | [`services`] |
 //! | Does a plan meet its objectives? | `practice`, `trend`; `status` |
 //! | What does a printed runbook say? | [`runbook`] |
 //! | How are times and sizes written? | [`mod@format`], [`footprint`] |
@@ -22,6 +23,7 @@ pub mod markdown;
 pub mod plot;
 mod practice;
 pub mod runbook;
+pub mod services;
 mod status;
 mod trend;
 

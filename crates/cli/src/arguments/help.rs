@@ -10,21 +10,10 @@ use super::Arguments;
 const TASKS: [(&str, &[&str]); 6] = [
     (
         "Most used",
-        &[
-            "demo",
-            "plan new",
-            "plan check",
-            "apply",
-            "ready",
-            "drill run",
-            "run start",
-            "run list",
-            "run show",
-            "console",
-        ],
+        &["demo", "apply", "status", "console", "service show", "service move", "ready", "run show"],
     ),
-    ("Handle an outage", &["run", "region"]),
-    ("Describe a recovery", &["plan", "service", "data"]),
+    ("Handle an outage", &["service", "run", "region"]),
+    ("Write plans", &["plan", "data"]),
     ("Practise", &["dev", "drill", "report"]),
     ("Automate", &["trigger", "automation"]),
     ("Operate Baton", &["server", "agent", "cluster", "cert", "access", "login", "context"]),
@@ -59,15 +48,22 @@ const RARE: [(&str, &[&str], &str); 14] = [
     ("baton notification", &["register"], "registering a single file"),
     (
         "baton plan",
-        &["register", "schema", "graph", "show", "compare", "tabletop", "history", "get", "template"],
-        "printing plans and templates, graphs, step times, costs and editors",
+        &[
+            "register", "schema", "graph", "show", "compare", "tabletop", "history", "get", "template",
+            "runbook",
+        ],
+        "printing plans, runbooks and templates, graphs, step times, costs and editors",
     ),
     ("baton report", &["reviews"], "the actions in reviews"),
-    ("baton run", &["graph", "watch", "trace", "verify"], "graphs, traces and the integrity of a timeline"),
+    (
+        "baton run",
+        &["graph", "watch", "trace", "verify", "note"],
+        "notes, graphs, traces and the integrity of a timeline",
+    ),
     (
         "baton service",
-        &["register", "show", "resume", "discard", "delete"],
-        "showing, resuming and deleting a service, and discarding commits",
+        &["register", "list", "discard", "delete"],
+        "listing and deleting services, and discarding commits",
     ),
     (
         "baton trigger",

@@ -8,7 +8,7 @@ use super::automation::{self, NameArgs, RegisterArgs, ShowArgs};
 use crate::commands::flags::{ChangeArgs, ReadArgs, parse_non_blank};
 use crate::failure::{Exit, Failure};
 use crate::output::{self, stderr};
-use crate::render::{Changed, ServiceSet, limit_warning};
+use crate::render::{Changed, ServiceSet};
 
 const KIND: &str = "service";
 
@@ -19,9 +19,9 @@ pub(crate) enum Command {
     ///
     /// `active` in the file counts only at the first registration.
     Register(RegisterArgs),
-    /// List where each service is active, and its problems
+    /// List all services with their health, sides and problems
     List(ReadArgs),
-    /// Show a service, what would happen if an active region were lost, and its file
+    /// Show the sides, problems, outages and file of a service
     Show(ShowArgs),
     /// Move services to another region, each after those that it needs
     ///
@@ -138,7 +138,9 @@ async fn set(SetArgs { name, region, state, reason, change }: SetArgs) -> Result
     let of_lease = keeper.filter(|keeper| *keeper == "missing" && state == State::Inactive).map(|_| {
         format!("warning: no keeper confirms that {region} is closed; where your word replaces it, the lease does not guarantee one writer")
     });
-    let warnings = limit_warning(&details.service).into_iter().chain(of_lease);
+    let problem = details.service.problems.first().filter(|_| details.service.sides.is_empty());
+    let of_record = problem.map(|problem| format!("warning: the change is recorded, and {}", problem.what));
+    let warnings = of_record.into_iter().chain(of_lease);
     let exit = output::print(&ServiceSet(details), change.output)?;
     for warning in warnings {
         stderr::notice(&warning, change.output.format);

@@ -2,7 +2,8 @@
 
 use std::fmt::Write as _;
 
-use baton_client::view::{Service, ServiceDetails, ServiceLimits, ServiceList, ServiceState};
+use baton_client::view::{Health, Service, ServiceDetails, ServiceLimits, ServiceList};
+use baton_report::services::describe_side;
 use baton_report::{format_availability, format_receipt};
 use owo_colors::Style;
 use serde::Serialize;
@@ -10,6 +11,8 @@ use serde::Serialize;
 use super::readiness::{finding, row, statement};
 use super::{Cell, Table, or_dash, printable, span};
 use crate::output::Data;
+
+const MAX_OUTAGES: usize = 10;
 
 /// A service after `baton service set`.
 #[derive(Debug, Serialize)]
@@ -19,7 +22,7 @@ impl Data for ServiceList {
     fn table(&self) -> String {
         match self.services.is_empty() {
             true => "there is no service; `baton apply FILE` adds one\n".to_owned(),
-            false => render_list(&self.services),
+            false => render_with_problems(&self.services),
         }
     }
 
@@ -30,7 +33,7 @@ impl Data for ServiceList {
 
 impl Data for ServiceSet {
     fn table(&self) -> String {
-        render_list(std::slice::from_ref(&self.0.service))
+        render_with_problems(std::slice::from_ref(&self.0.service))
     }
 
     fn names(&self) -> Vec<String> {
@@ -47,6 +50,13 @@ impl Data for ServiceDetails {
         let keepers = Vec::from_iter(keepers.map(|(region, state)| format!("{region} {state}")));
         let fields = [
             ("health:", Some(format_health(service))),
+            (
+                "now:",
+                list(&Vec::from_iter(
+                    service.work.iter().map(|work| format!("{} {}", work.run, work.purpose)),
+                )),
+            ),
+            ("needs:", list(&service.needs)),
             ("canary:", format_canary(service)),
             (
                 "available:",
@@ -85,9 +95,9 @@ impl Data for ServiceDetails {
         });
         join_paragraphs([
             head,
+            problems.collect(),
             render_sides(service),
             render_regions(service),
-            problems.collect(),
             render_outages(service),
             source.collect(),
         ])
@@ -98,30 +108,35 @@ impl Data for ServiceDetails {
     }
 }
 
-/// A row for each service, and the problems below the table.
-fn render_list(services: &[Service]) -> String {
-    let mut table =
-        Table::new(&["SERVICE", "ACTIVE", "INACTIVE", "UNKNOWN", "LIMITS", "CHANGED BY", "HEALTH"]);
-    let mut problems = String::new();
-    for service in services {
-        let regions = |state| {
-            let regions = service.regions_in(state).into_iter().map(|region| format_region(service, region));
-            or_dash(Some(regions.collect::<Vec<_>>().join(", ")).filter(|text| !text.is_empty()))
-        };
-        let style = if service.problems.is_empty() { Style::new() } else { Style::new().red() };
-        let cells = [
-            service.name.clone(),
-            regions(ServiceState::Active),
-            regions(ServiceState::Inactive),
-            regions(ServiceState::Unknown),
-            or_dash(format_limits(service.limits)),
-            or_dash(service.changed_by.as_ref()),
-            format_health(service),
-        ];
-        table.row(cells.map(|text| Cell::new(text, style)));
-        problems.extend(service.problems.iter().map(|problem| finding("", problem, false)));
+fn render_with_problems(services: &[Service]) -> String {
+    let problems = services.iter().flat_map(|service| &service.problems);
+    join_paragraphs([render_list(services), problems.map(|problem| finding("", problem, false)).collect()])
+}
+
+/// A row for each service.
+pub(super) fn render_list(services: &[Service]) -> String {
+    let sides = |service: &Service| {
+        let sides =
+            service.regions.keys().filter_map(|region| Some((describe_side(service, region)?, region)));
+        let mut sides = Vec::from_iter(sides);
+        sides.sort_by_key(|((duty, _), _)| *duty);
+        Vec::from_iter(sides.into_iter().map(|((_, word), region)| format!("{region} ({word})"))).join(", ")
+    };
+    Table::of(services)
+        .column("SERVICE", |service| &service.name)
+        .styled("HEALTH", |service| Cell::new(format_health(service), health_style(service.health())))
+        .column("SIDES", sides)
+        .column("CHANGED BY", |service| or_dash(service.changed_by.as_ref()))
+        .text()
+}
+
+pub(super) fn health_style(health: Health) -> Style {
+    match health {
+        Health::Serving => Style::new().green(),
+        Health::Degraded => Style::new().yellow(),
+        Health::Paused => Style::new(),
+        _ => Style::new().red(),
     }
-    join_paragraphs([table.text(), problems])
 }
 
 fn format_health(service: &Service) -> String {
@@ -143,7 +158,7 @@ fn format_canary(service: &Service) -> Option<String> {
 
 /// Each recent outage, with its receipt.
 fn render_outages(service: &Service) -> String {
-    let outages = service.outages.iter().map(|outage| {
+    let outages = service.outages.iter().take(MAX_OUTAGES).map(|outage| {
         let runs =
             if outage.runs.is_empty() { String::new() } else { format!(" ({})", outage.runs.join(", ")) };
         format!(
@@ -164,7 +179,11 @@ fn render_sides(service: &Service) -> String {
     let mut table = Table::new(&["SIDE", "SHOULD BE", "STATUS", "CLIENTS", "POSITION", "LINEAGE", "BEHIND"]);
     let has_primary = service.sides.iter().any(|side| side.primary);
     for side in &service.sides {
-        let other = if side.open.is_some() { "standby" } else { "stopped" };
+        let other = match side.open {
+            Some(_) if !side.may_take_over => "standby, never primary",
+            Some(_) => "standby",
+            None => "stopped",
+        };
         let cells = [
             side.region.clone(),
             or_dash(has_primary.then_some(if side.primary { "primary" } else { other })),
@@ -216,7 +235,7 @@ fn render_regions(service: &Service) -> String {
     join_paragraphs([table.text(), reasons])
 }
 
-fn join_paragraphs<const N: usize>(texts: [String; N]) -> String {
+pub(super) fn join_paragraphs<const N: usize>(texts: [String; N]) -> String {
     texts.into_iter().filter(|text| !text.is_empty()).collect::<Vec<_>>().join("\n")
 }
 
@@ -232,19 +251,4 @@ fn format_limits(limits: ServiceLimits) -> Option<String> {
         (None, Some(most)) => Some(format!("at most {most}")),
         (None, None) => None,
     }
-}
-
-/// The warning about a service whose record is outside of its limits.
-pub(crate) fn limit_warning(service: &Service) -> Option<String> {
-    let active = service.regions_in(ServiceState::Active);
-    let possible = active.len() + service.regions_in(ServiceState::Unknown).len();
-    let serving =
-        active.iter().filter(|region| !service.silent.iter().any(|silent| silent == *region)).count();
-    let is_broken = service.limits.at_most.is_some_and(|most| possible > most as usize)
-        || service.limits.at_least.is_some_and(|least| serving < least as usize);
-    let limits = format_limits(service.limits).filter(|_| is_broken)?;
-    Some(format!(
-        "warning: the change is recorded, but {} is now outside of its limits ({limits})",
-        service.name
-    ))
 }

@@ -283,3 +283,21 @@ fn a_gate_asks_with_its_description_and_its_values() {
     cluster.baton(&["run", "override", &run, "loss", "--reason", "accepted"]).success();
     cluster.wait_until("the loss", || get(&console, &format!("/runs/{run}")).text.contains("up to 2m40s"));
 }
+
+#[test]
+fn pages_beyond_the_open_streams_are_told_to_ask_again() {
+    let mut cluster = Cluster::start(&[], "");
+    let console = cluster.enable_console(1);
+    cluster.wait_until_ready();
+    let open = || {
+        let mut stream = TcpStream::connect(&console).expect("a connection");
+        write!(stream, "GET /live HTTP/1.1\r\nHost: {console}\r\n\r\n").expect("a request");
+        let mut lines = BufReader::new(stream).lines();
+        assert!(lines.any(|line| line.expect("a header") == "x-accel-buffering: no"));
+        lines
+    };
+    let streams = Vec::from_iter(std::iter::repeat_with(open).take(160));
+    let answer = String::from_iter(open().map_while(Result::ok));
+    assert!(answer.contains("No open questions") && answer.contains("event: poll"), "{answer}");
+    drop(streams);
+}

@@ -2,7 +2,10 @@
 
 use serde_json::{Value, json};
 
+use crate::browser::READABILITY_CHECK;
+use crate::console::post;
 use crate::monitoring::metrics;
+use crate::support::chromium::Chromium;
 use crate::support::{Cluster, SHORT_LEASES};
 
 /// Its server is a file. The file `broken-REGION` makes `start` fail.
@@ -176,4 +179,42 @@ fn a_service_waits_for_its_need_although_only_their_agent_is_lost() {
     assert!(!cluster.path("server-west").exists());
     cluster.baton(&["service", "move", "db", "--to", "west", "--wait"]).success();
     cluster.wait_until("the move", || cluster.path("server-west").exists());
+}
+
+#[test]
+fn its_page_shows_an_outage_and_moves_and_pauses_it() {
+    let Some(mut browser) = Chromium::open() else { return };
+    let mut cluster = Cluster::start(&[("e1", "east"), ("w1", "west")], SHORT_LEASES);
+    let console = cluster.enable_console(1);
+    cluster.wait_until_ready();
+    cluster.register("service", "web", &service_file(&cluster).replace("automatic", "ask"));
+    wait_until_it_runs_only_in(&cluster, "east");
+    browser.navigate(&format!("http://{console}/"));
+    browser.wait_until("document.title.startsWith('web is serving')");
+
+    cluster.write("broken-east", "");
+    std::fs::remove_file(cluster.path("server-east")).expect("the server ends");
+    browser.wait_until("document.title.startsWith('web is down, and needs a person')");
+    browser.click("#troubles a", "Decide");
+    let decide = |browser: &mut Chromium, label: &str, title: &str| {
+        browser
+            .wait_until(&format!("document.querySelector('#service-form')?.textContent.includes({label:?})"));
+        assert_eq!(browser.evaluate("document.querySelectorAll('#service-form :checked').length"), 0);
+        for (width, theme) in [(390, "dark"), (1400, "light")] {
+            browser.emulate(width, theme);
+            assert_eq!(browser.evaluate(READABILITY_CHECK), json!([]), "{label} at {width} px");
+        }
+        browser.click("#service-form .choice", label);
+        browser.evaluate("window.isSubmitting = document.querySelector('[name=operator]').value = 'ana'");
+        browser.click("#service-form button", label);
+        browser.wait_until(&format!("!window.isSubmitting && document.title.startsWith({title:?})"));
+    };
+    decide(&mut browser, "Move to west", "web is serving");
+    wait_until_it_runs_only_in(&cluster, "west");
+    browser.wait_until("document.querySelector('#outages .plot') && document.querySelector('.strip .bad')");
+    decide(&mut browser, "Pause", "web is paused");
+    let late = post(&console, "/services/web", "form=service-form&choice=to:east&operator=ana");
+    assert!(late.status == 422 && late.text.contains("no longer offers"), "{}", late.text);
+    decide(&mut browser, "Resume", "web is serving");
+    browser.assert_no_errors();
 }

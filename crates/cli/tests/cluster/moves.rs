@@ -103,11 +103,14 @@ fn two_buttons_move_a_lost_region() {
     browser.wait_for_text("east is silent: 0 of 3 services moved");
     submit(&mut browser, "#move-east", "Move the services");
     browser.wait_for_text("Turn it off.");
-    assert_eq!(browser.evaluate("document.querySelector('h1').textContent"), "1 open question");
+    browser.wait_until("/down.* · 1 open question/.test(document.title)");
+    assert_eq!(browser.evaluate("document.querySelectorAll('#lost-east :checked').length"), 0);
     for (width, theme) in [(1400, "light"), (390, "dark")] {
         browser.emulate(width, theme);
         assert_eq!(browser.evaluate(READABILITY_CHECK), json!([]), "{width} px");
     }
+    browser.click("#lost-east-details summary", "are off");
+    browser.click("#lost-east .choice", "Confirm");
     submit(&mut browser, "#lost-east", "Confirm that it is off");
     browser.wait_for_text("east is lost: 3 of 3 services moved");
     assert_eq!(cluster.witness("started").len(), 3);

@@ -69,9 +69,9 @@ fn commands_http_metrics_and_pages_agree_on_where_a_service_is_active() {
 
     let set =
         |state| cluster.baton(&["service", "set", "shop", "east", state, "--reason", "by hand"]).success();
-    assert!(set("active").stderr.contains("outside of its limits (at most 1)"));
+    assert!(set("active").stderr.contains("but its limit is 1"));
     has_metric(r#"baton_service_problems{service="shop"} 1.0"#);
-    cluster.wait_until("the problem", || get(&console, "/").text.contains("1 with problems"));
+    cluster.wait_until("the problem", || get(&console, "/").text.contains("<title>shop is degraded"));
     cluster.wait_until("the missing default", || has_default("No single region is the active one"));
     assert_eq!(set("inactive").stderr, "");
 
@@ -113,8 +113,7 @@ fn a_limit_is_overridden_in_the_browser_and_its_service_comes_first() {
     browser.wait_until("document.querySelector('h1 + .state')?.textContent === 'succeeded'");
 
     browser.navigate(&format!("http://{console}/"));
-    browser.wait_until("document.querySelector('#services td b')?.textContent === 'shop'");
-    browser.click("#more-services summary", "more service");
+    browser.wait_until("document.querySelector('#services td a')?.textContent === 'shop'");
     for (width, theme) in [(1400, "light"), (390, "dark")] {
         browser.emulate(width, theme);
         assert_eq!(browser.evaluate(READABILITY_CHECK), json!([]), "{width} px");
@@ -175,4 +174,43 @@ fn a_check_without_an_answer_is_a_problem_and_a_denial_fires_its_trigger() {
     cluster.write("answer", "0");
     cluster.wait_for_run("move-1", "canceled");
     assert_eq!(problems(), "[]");
+}
+
+#[test]
+fn all_views_name_a_dead_service_and_the_command_that_moves_it() {
+    let mut cluster = Cluster::start(&[("e1", "east"), ("w1", "west")], "");
+    let console = cluster.enable_console(1);
+    cluster.wait_until_ready();
+    let server = format!("{}-$BATON_REGION", cluster.file("server"));
+    cluster.write("server-east", "");
+    let rest = format!("  move: move\n  check: {{every: 1s, command: 'test -e {server}'}}\n");
+    cluster.register("service", "shop", &(service_file("shop") + &rest));
+    let promote = "activates: shop, idempotent: true, command: ";
+    let steps = MOVE_SPEC.replace(&format!("{promote}'true'"), &format!("{promote}'touch {server}'"));
+    cluster.plan("move", &steps.replace("idempotent:", "elsewhere: false, idempotent:"));
+    assert!(cluster.baton(&["status", "--strict"]).success().stdout.starts_with("shop is serving\n"));
+
+    std::fs::remove_file(cluster.path("server-east")).expect("the server ends");
+    let headline = "shop is down, and needs a person";
+    cluster.wait_until("the outage", || cluster.json(&["status"])["headline"] == headline);
+    cluster.baton(&["status", "--strict"]).with_code(3);
+    for page in ["/", "/services/shop"] {
+        cluster.wait_until(page, || get(&console, page).text.contains(&format!("<title>{headline}")));
+    }
+    let next = "baton service move shop --from east";
+    for view in [&["status"][..], &["service", "list"], &["service", "show", "shop"]] {
+        let text = cluster.baton(view).success().stdout;
+        assert_eq!(text.lines().find_map(|line| line.strip_prefix("  next: ")), Some(next), "{text}");
+        assert!(!text.contains("service set"), "{text}");
+    }
+    cluster.baton(&Vec::from_iter(next.split(' ').skip(1).chain(["--wait"]))).success();
+    assert!(cluster.path("server-west").exists());
+    cluster.wait_until("the end", || {
+        cluster.json(&["status"])["services"][0]["outages"][0]["ended_at"].is_string()
+    });
+    assert_eq!(cluster.json(&["status"])["next"], json!(null));
+
+    [2, 3].into_iter().for_each(|id| cluster.kill_server(id));
+    cluster.wait_until("no leader", || cluster.baton(&["status"]).stdout.starts_with("Baton has no leader"));
+    cluster.baton(&["status"]).with_code(5);
 }

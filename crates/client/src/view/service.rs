@@ -41,8 +41,14 @@ pub struct Service {
     pub health: String,
     /// When its outage began, while it is down.
     pub down_since: Option<Time>,
-    /// Whether Baton has called a person about it. Its problems name the command that continues.
+    /// Whether it waits for a person. Its first problem then names the command that continues.
     pub needs_person: bool,
+    /// The runs that work on it.
+    pub work: Vec<ServiceWork>,
+    /// The services without which it cannot serve.
+    pub needs: Vec<String>,
+    /// Whether it is managed, or its file names a plan that moves it.
+    pub can_move: bool,
     /// Its sides in the order of its file, if Baton manages it.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub sides: Vec<ServiceSide>,
@@ -50,7 +56,7 @@ pub struct Service {
     pub canary: Vec<CanaryResult>,
     /// For how long it was down in the last 30 days.
     pub availability: Option<Availability>,
-    /// Its last ten outages, the newest first.
+    /// Its outages, the newest first. A list of all services has only ten of each.
     pub outages: Vec<Outage>,
     /// Its state in each of its regions.
     #[schemars(with = "BTreeMap<String, ServiceState>")]
@@ -118,6 +124,20 @@ pub struct ServiceSide {
     pub drained_by: Option<String>,
     /// Whether a side of an active-active service is silent, or fails its checks or its clients.
     pub sick: bool,
+    /// Why a move to it would be refused.
+    pub obstacle: Option<String>,
+    /// False if it has `failover: never`.
+    pub may_take_over: bool,
+}
+
+/// A run that works on a service.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct ServiceWork {
+    /// Its id.
+    pub run: String,
+    /// Its purpose, such as `makes west the primary`.
+    pub purpose: String,
 }
 
 /// The lease by which only one side of a service answers clients.

@@ -106,15 +106,20 @@ impl FormOptions {
 #[derive(Debug)]
 pub(super) struct Offer {
     pub(super) value: String,
-    pub(super) label: &'static str,
+    pub(super) label: String,
     /// What happens if it is submitted.
     pub(super) effect: Markup,
     pub(super) is_preselected: bool,
 }
 
 impl Offer {
-    pub(super) fn new(value: &str, label: &'static str, effect: &str) -> Offer {
-        Offer { value: value.to_owned(), label, effect: html! { (effect) }, is_preselected: false }
+    pub(super) fn new(value: &str, label: &str, effect: &str) -> Offer {
+        Offer {
+            value: value.to_owned(),
+            label: label.to_owned(),
+            effect: html! { (effect) },
+            is_preselected: false,
+        }
     }
 
     pub(super) fn decision(decision: DecisionKind, effect: &str) -> Offer {
@@ -202,7 +207,7 @@ impl Form<'_> {
                         } @else if !self.omits_reason {
                             label class="wide" { "Reason (recorded)" input type="text" name="reason" value=[input("reason")] autocomplete="off"; }
                         }
-                        button class="button solid" { (selected.map_or(if self.is_note { "Add the note" } else { "Submit" }, |offer| offer.label)) }
+                        button class="button solid" { (selected.map_or(if self.is_note { "Add the note" } else { "Submit" }, |offer| &offer.label)) }
                     }
                 }
             }

@@ -1,4 +1,4 @@
-//! The overview: open questions, services, active runs, and risks for the next outage.
+//! The overview: services, open questions, active runs, and risks for the next outage.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,6 +8,7 @@ use baton_client::view::{
     StepStatus, Time,
 };
 use baton_client::{Client, Error, Search};
+use baton_report::services::{headline, may_be_down};
 use futures::future::try_join_all;
 use maud::{Markup, html};
 use tokio::sync::watch;
@@ -15,7 +16,7 @@ use tokio::time::Instant;
 
 use super::cluster::fetch_status;
 use super::form::FormOptions;
-use super::layout::{Card, render_risk, stale_warning};
+use super::layout::{Card, render_headline, render_risk, stale_warning};
 use super::moves;
 use super::outlook::Outlook;
 use super::page_clock::{PageClock, date_time, system_time_ms, time};
@@ -29,7 +30,7 @@ use super::table::Column::{Short, Text};
 use super::table::table;
 use super::track_record::TrackRecord;
 use crate::address;
-use crate::badge::{Badge, glyph, objective_badge, region_badge, run_badge, summary_badge};
+use crate::badge::{Badge, glyph, health_badge, objective_badge, region_badge, run_badge, summary_badge};
 use crate::forecast::RunForecast;
 use crate::format::{self, duration, optional_duration};
 use crate::questions::{MAX_QUESTIONS, Question, open_questions};
@@ -157,9 +158,22 @@ impl Data {
         let blocked: Vec<_> =
             runs.active.runs.iter().filter(|run| run.needs_operator && !is_asking(run)).collect();
         let count = questions.len() + blocked.len() + moves::count_questions(&runs.moves);
-        let headline = match count {
-            0 => "No open questions".to_owned(),
-            count => format::count(count, "open question"),
+        let is_stale = health.status.leader.is_none();
+        let worst = services.iter().find(|service| may_be_down(service)).or(services.first());
+        let of_questions = (count > 0).then(|| format::count(count, "open question"));
+        let (headline, badge) = match headline(services) {
+            Some(_) if is_stale => {
+                ("Baton has no leader, and cannot tell how the services are".to_owned(), None)
+            }
+            Some(headline) => (headline, worst.map(health_badge)),
+            None if outlook.services.is_none() && count == 0 => ("Waiting for the services".to_owned(), None),
+            None => (of_questions.clone().unwrap_or_else(|| "No open questions".to_owned()), None),
+        };
+        let of_questions = of_questions.filter(|_| !services.is_empty());
+        let title = match &of_questions {
+            Some(questions) => format!("{headline} · {questions}"),
+            None if services.is_empty() && count == 0 => "Overview".to_owned(),
+            None => headline.clone(),
         };
         let cards = html! {
             div class="stack" id="questions" {
@@ -172,7 +186,8 @@ impl Data {
         let active = Some(runs.active.runs.len()).filter(|count| *count > 0 && !services.is_empty());
         let lead = html! {
             section class="lead" id="lead" {
-                h1 { (headline) }
+                (render_headline(&headline, badge))
+                @if let Some(questions) = of_questions { (Badge::new("you", "asks", questions)) }
                 @if let Some(count) = active { a href="#active" { (format::count(count, "active run")) } }
                 p { (render_leader(&health.status)) }
             }
@@ -181,6 +196,7 @@ impl Data {
             stale_warning(health.status.leader.is_none().then_some(health.fetched_ms)),
             Part::new("lead", lead),
             moves::render(&runs.moves, &health.regions, forms),
+            services::render_troubles(services, &moves::covered_services(&runs.moves), clock),
             Part::new("questions", cards),
             services::render(outlook.services.as_deref(), &health.regions),
             render_active(runs, clock),
@@ -190,13 +206,14 @@ impl Data {
             render_risks(health, &outlook),
         ];
         let arrange = |parts: &[Markup]| {
-            let [stale, lead, moves, questions, services, active, if_lost, regions, ended, risks] = parts
+            let [stale, lead, moves, troubles, questions, services, active, if_lost, regions, ended, risks] =
+                parts
             else {
                 return html! {};
             };
-            html! { (stale) (lead) (moves) (questions) (services) (active) (if_lost) div class="half" { div class="stack" { (regions) (ended) } (risks) } }
+            html! { (stale) (lead) (moves) (troubles) (questions) (services) (active) (if_lost) div class="half" { div class="stack" { (regions) (ended) } (risks) } }
         };
-        RenderedPage { arrange, ..RenderedPage::new(if count == 0 { "Overview" } else { &headline }, parts) }
+        RenderedPage { arrange, ..RenderedPage::new(&title, parts) }
     }
 }
 
@@ -205,7 +222,7 @@ fn render_leader(status: &ClusterStatus) -> Markup {
         (status.members.iter().filter(|member| member.reachable).count(), status.members.len());
     html! {
         @match status.leading_member() {
-            Some(leader) => (Badge::new("done", "done", format!("Leader: coordinator {} in {}", leader.id, leader.region))),
+            Some(leader) => { "Leader: coordinator " (leader.id) " in " (leader.region) },
             None => (Badge::new("bad", "risk", "No leader")),
         }
         @if reachable < all { " " (Badge::new("you", "risk", format!("{reachable} of {all} coordinators are reachable"))) }

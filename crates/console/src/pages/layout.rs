@@ -7,7 +7,7 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::page_clock::time;
 use super::svg::sprite;
-use crate::badge::glyph;
+use crate::badge::{Badge, glyph};
 use crate::format;
 use crate::rendered_page::Part;
 use crate::text::{prose, replace_controls};
@@ -83,7 +83,7 @@ pub(crate) fn render(head: &Head<'_>, body: &Markup) -> Markup {
                         @for (address, name) in SECTIONS { a href=(address) aria-current=[(head.section == address).then_some("page")] { (name) } }
                     }
                     form role="search" action="/search" {
-                        input type="search" id="search" name="q" value=(head.search) aria-label="Search runs, plans, steps and agents" placeholder="Search" required;
+                        input type="search" id="search" name="q" value=(head.search) aria-label="Search services, runs, plans, steps and agents" placeholder="Search" required;
                         @if let Some(run) = head.run { input type="hidden" name="run" value=(run); }
                     }
                     div class="status" { span id="connection" role="status" {} span id="zone" { "Times in UTC" } }
@@ -179,6 +179,11 @@ impl Card {
         };
         Part::new(self.id, card)
     }
+}
+
+/// The heading of a page about services, with the glyph and the colour of the worst health.
+pub(super) fn render_headline(text: &str, worst: Option<Badge>) -> Markup {
+    html! { h1 class={ "headline " (worst.as_ref().map_or("", |badge| badge.class)) } { @if let Some(badge) = worst { (glyph(badge.glyph)) } span { (text) } } }
 }
 
 /// An item of a list with the class `risks`.

@@ -6,6 +6,7 @@ use baton_client::view::{Move, MoveList, MoveQuestion, MoveStatus, RegionList, R
 use maud::{Markup, html};
 
 use super::form::{Form, FormOptions, Offer};
+use super::services::service_link;
 use super::table::Column::{Short, Text};
 use super::table::table;
 use crate::badge::{Badge, glyph};
@@ -41,6 +42,13 @@ pub(super) fn covered_runs(all: &MoveList) -> BTreeSet<&str> {
     let offers =
         all.offers.iter().filter(|_| all.moves.iter().any(|one| one.status() == MoveStatus::Planned));
     all.moves.iter().filter_map(|one| one.run.as_ref()).chain(offers).map(String::as_str).collect()
+}
+
+/// The services for which the card of a lost region has the action or the progress.
+pub(super) fn covered_services(all: &MoveList) -> BTreeSet<&str> {
+    let is_open = |one: &&Move| one.is_under_way() || one.status() == MoveStatus::Planned;
+    let is_lost = |one: &&Move| one.from.as_ref().is_some_and(|from| all.lost_regions.contains(from));
+    all.moves.iter().filter(is_open).filter(is_lost).map(|one| &*one.service).collect()
 }
 
 pub(super) fn count_questions(all: &MoveList) -> usize {
@@ -102,39 +110,40 @@ impl Card<'_> {
                 h2 { @if asks { (glyph("asks")) } span { (title) } }
                 @if self.region.is_some() { progress max=(moves.len()) value=(done) aria-label="Services moved" {} }
                 p class="counts" { @for (status, count) in counts { (badge(status, &format!("{count} "))) " " } }
-                @if let Some(region) = self.region.filter(|_| done < moves.len()) { (self.render_decisions(region, is_declared, forms)) }
+                @let region = self.region.filter(|_| done < moves.len());
+                @if let Some(region) = region { (self.render_move_form(region, forms)) }
                 @for group in self.list.shared_questions() { (render_question(&group, forms)) }
+                @if let Some(region) = region.filter(|_| !is_declared) { (render_lost_form(region, forms)) }
                 @if !open.is_empty() { (render_table(open.into_iter().take(MAX_OPEN_ROWS))) }
                 @if moves.len() > MAX_OPEN_ROWS { details id={ (id) "-all" } { summary { "All " (services) ", in their order" } (render_table(moves.iter())) } }
             }
         }
     }
 
-    fn render_decisions(&self, region: &str, is_declared: bool, forms: &FormOptions) -> Markup {
-        let planned = self.planned();
+    fn render_move_form(&self, region: &str, forms: &FormOptions) -> Markup {
+        let planned = self.planned().len();
         let effect = format!(
             "Takes {} out of {region}, each after the services that it needs.",
-            format::count(planned.len(), "service")
+            format::count(planned, "service")
         );
-        let off = format!(
-            "Nothing in {region} can act any more, so no move asks for a fence. If that is wrong, two sides can write."
-        );
-        let form = |offer: Offer| Form {
+        let offer = Offer { is_preselected: true, ..Offer::new("move", "Move the services", &effect) };
+        let form = Form {
             hidden: vec![("region", region)],
-            omits_reason: offer.value == "move",
-            ..Form::new(
-                format!("{}-{region}", offer.value),
-                "/",
-                vec![Offer { is_preselected: true, ..offer }],
-            )
+            omits_reason: true,
+            ..Form::new(format!("move-{region}"), "/", vec![offer])
         };
-        html! {
-            div class="half" {
-                @if !planned.is_empty() && forms.rights.has_role("operator", None) { (form(Offer::new("move", "Move the services", &effect)).render(forms)) }
-                @if !is_declared && forms.rights.has_role("operator", ALL_PLANS) { (form(Offer::new("lost", "Confirm that it is off", &off)).render(forms)) }
-            }
-        }
+        html! { @if planned > 0 && forms.rights.has_role("operator", None) { (form.render(forms)) } }
     }
+}
+
+/// A wrong answer here allows two writers, so the form is folded, and nothing is selected.
+fn render_lost_form(region: &str, forms: &FormOptions) -> Markup {
+    let effect = format!(
+        "Nothing in {region} can act any more, so no move asks for a fence. If that is wrong, two sides can write."
+    );
+    let offers = vec![Offer::new("lost", "Confirm that it is off", &effect)];
+    let form = Form { hidden: vec![("region", region)], ..Form::new(format!("lost-{region}"), "/", offers) };
+    html! { @if forms.rights.has_role("operator", ALL_PLANS) { (form.render_collapsed(forms, html! { "All machines in " (region) " are off…" })) } }
 }
 
 fn render_question(group: &[(&Move, &MoveQuestion)], forms: &FormOptions) -> Markup {
@@ -159,7 +168,7 @@ fn render_question(group: &[(&Move, &MoveQuestion)], forms: &FormOptions) -> Mar
 }
 
 fn render_service(one: &Move) -> Markup {
-    html! { @match &one.run { Some(run) => a href=(address::run(run)) { (one.service) }, None => b { (one.service) } } }
+    html! { @match &one.run { Some(run) => a href=(address::run(run)) { (one.service) }, None => (service_link(&one.service)) } }
 }
 
 fn render_table<'a>(moves: impl Iterator<Item = &'a Move>) -> Markup {

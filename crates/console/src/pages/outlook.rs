@@ -10,7 +10,7 @@ use baton_client::{Client, Error};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{readiness, services};
+use super::readiness;
 use crate::feeds::PAUSE_FACTOR;
 
 /// After this time, a new page is shown without the first answer.
@@ -35,7 +35,7 @@ impl Outlook {
         let recoveries = services.iter_mut().flat_map(|service| service.if_lost.values_mut());
         let plans = readiness.plans.iter_mut().chain(recoveries);
         let lock_holders = plans.filter_map(|plan| take_lock_problem(plan, holders)).collect();
-        services::sort(&mut services);
+        baton_report::services::sort(&mut services);
         Outlook { services: Some(services), readiness, lock_holders }
     }
 
@@ -47,7 +47,7 @@ impl Outlook {
             while !sender.is_closed() {
                 let began = Instant::now();
                 let (services, readiness, locks) = tokio::join!(
-                    services::fetch(&client),
+                    client.list_services(true),
                     readiness::fetch(&client),
                     client.list_locks(true)
                 );
@@ -56,7 +56,7 @@ impl Outlook {
                     let holders =
                         locks.into_iter().flat_map(|list| list.locks).map(|lock| lock.run).collect();
                     sender.send_replace(Arc::new(Outlook::new(
-                        services.unwrap_or_default(),
+                        services.unwrap_or_default().services,
                         readiness,
                         &holders,
                     )));

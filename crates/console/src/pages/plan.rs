@@ -11,6 +11,7 @@ use baton_plan::plan::Action;
 use futures::future::join_all;
 use maud::{Markup, html};
 
+use super::defaults::resolve_default;
 use super::form::{Draft, Fields, Form, FormOptions, Notice, Offer};
 use super::graph::{self, FoldInput, Node};
 use super::layout::Card;
@@ -19,7 +20,6 @@ use super::plan_forecast;
 use super::readiness;
 use super::runs::{RunQuery, duration_ms, run_link};
 use super::scale::Scale;
-use super::services::resolve_default;
 use super::table::Column::{Short, Text};
 use super::table::table;
 use super::track_record::TrackRecord;

@@ -51,7 +51,7 @@ pub(super) fn step_offers(step: &StepView) -> Vec<Offer> {
             @if decision == ResolveRetry && !step.idempotent { " " b { "This step must not happen twice, so check first." } }
         };
         let is_preselected = step.status() == StepStatus::InDoubt && decision == Retry;
-        let label = label(decision, Some(step.status()));
+        let label = label(decision, Some(step.status())).to_owned();
         Some(Offer { value: decision.to_string(), label, effect, is_preselected })
     };
     let mut offers: Vec<_> = step.doubt.iter().flat_map(|doubt| &doubt.choices).filter_map(offer).collect();

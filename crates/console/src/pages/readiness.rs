@@ -108,7 +108,7 @@ fn render_details(plan: &PlanReadiness) -> Markup {
     }
 }
 
-fn render_problems(class: &str, problems: &[ReadinessProblem]) -> Markup {
+pub(super) fn render_problems(class: &str, problems: &[ReadinessProblem]) -> Markup {
     html! {
         ul class="risks" { @for problem in problems { (render_risk(class, prose(&problem.summary()), html! { "Next: " code { (problem.next) } })) } }
     }

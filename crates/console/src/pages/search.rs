@@ -1,4 +1,4 @@
-//! Finds runs, steps, plans, automation, regions and agents by name.
+//! Finds services, runs, steps, plans, automation, regions and agents by name.
 
 use baton_client::view::{PlanSummary, RunView};
 use baton_client::{Client, Error};
@@ -10,7 +10,7 @@ use super::layout::{self, Head};
 use super::runs::RunQuery;
 use super::track_record::TrackRecord;
 use crate::address;
-use crate::badge::{agent_badge, region_badge, step_badge, summary_badge};
+use crate::badge::{agent_badge, health_badge, region_badge, step_badge, summary_badge};
 use crate::format;
 use crate::questions::needs_attention;
 
@@ -72,7 +72,7 @@ pub(crate) async fn find_everywhere(client: &Client, query: SearchQuery) -> Resu
     let ids = query.run.iter().chain(others.take(MAX_ACTIVE_RUNS));
     let views = try_join_all(ids.map(|id| client.get_kept_run(id, true))).await?;
 
-    let scope = "The search covers plans, runs, automation, regions, agents, and the steps of the ten newest active runs. \
+    let scope = "The search covers services, plans, runs, automation, regions, agents, and the steps of the ten newest active runs. \
                  To find a step of another run, search from the page of that run.";
     let mut results = Results { query, groups: Vec::new(), scope };
     let hit = |name: &str, address: String, detail: Markup| Hit { name: name.to_owned(), address, detail };
@@ -87,6 +87,11 @@ pub(crate) async fn find_everywhere(client: &Client, query: SearchQuery) -> Resu
     let more = runs.next.map(|after| RunQuery { after, ..matching }.address());
     let runs =
         runs.runs.iter().map(|run| hit(&run.run, address::run(&run.run), html! { (summary_badge(run)) }));
+    // A coordinator of an older release has no services.
+    let services = client.list_services(true).await.unwrap_or_default().services;
+    let services =
+        services.iter().map(|one| hit(&one.name, address::service(&one.name), html! { (health_badge(one)) }));
+    results.add_matching("Services".into(), services);
     results.groups.extend([plans, Group { title: "Runs".into(), hits: runs.collect(), more }]);
     views.iter().flatten().for_each(|run| results.add_steps(run));
     for (title, address, list) in [

@@ -1,73 +1,115 @@
-//! Services: what is active where, and what would happen if that region were lost.
+//! The services on the overview: those in trouble, and one picture of all services and regions.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use baton_client::view::{
-    OutlinedParam, PlanReadiness, ReadinessProblem, RegionList, RegionStatus, Service, ServiceState,
-};
-use baton_client::{Client, Error};
+use baton_client::view::{Health, PlanReadiness, RegionList, RegionStatus, Service};
+use baton_report::services::{Duty, describe_side, may_be_down};
 use maud::{Markup, html};
 
 use super::layout::Card;
-use super::readiness::{check_button, plan_row};
-use super::table::Column::{Short, Text};
-use super::table::table;
-use crate::badge::{Badge, region_badge};
+use super::page_clock::{PageClock, time};
+use super::readiness::check_button;
+use crate::address;
+use crate::badge::{Badge, duty_badge, glyph, health_badge, region_badge};
 use crate::format::{self, duration};
 use crate::rendered_page::Part;
 use crate::text::prose;
 
-/// Services beyond this many rows are folded, so that the active runs stay near the top.
-const MAX_OPEN_ROWS: usize = 6;
-const MAX_PROBLEMS: usize = 2;
-const MAX_NAMED_REGIONS: usize = 3;
+/// With more services, those that look the same share a row.
+const MAX_SINGLE_ROWS: usize = 12;
+const MAX_NAMES_IN_ROW: usize = 3;
+const MAX_TROUBLES: usize = 3;
 
-/// How urgently a service needs attention, worst first.
+/// Whether the loss of a region could be recovered from, worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Condition {
-    HasProblems,
+enum Readiness {
     NotReady,
     Unchecked,
     Ready,
 }
 
-impl Condition {
-    fn of(service: &Service) -> Condition {
-        let worst =
-            service.if_lost.values().map(Condition::of_recovery).min().unwrap_or(Condition::Unchecked);
-        if service.problems.is_empty() { worst } else { Condition::HasProblems }
+impl Readiness {
+    fn of(recovery: &PlanReadiness) -> Readiness {
+        recovery.ready.map_or(Readiness::Unchecked, |is_ready| {
+            if is_ready { Readiness::Ready } else { Readiness::NotReady }
+        })
     }
 
-    fn of_recovery(recovery: &PlanReadiness) -> Condition {
-        match recovery.ready {
-            Some(true) => Condition::Ready,
-            Some(false) => Condition::NotReady,
-            None => Condition::Unchecked,
-        }
-    }
-
-    fn badge(self, count: usize) -> Badge {
+    fn badge(self, prefix: &str) -> Badge {
         match self {
-            Condition::HasProblems => Badge::new("bad", "risk", format!("{count} with problems")),
-            Condition::NotReady => Badge::new("bad", "risk", format!("{count} not ready")),
-            Condition::Unchecked => Badge::new("you", "risk", format!("{count} not checked")),
-            Condition::Ready => Badge::new("done", "done", format!("{count} ready")),
+            Readiness::NotReady => Badge::new("bad", "risk", format!("{prefix}not ready")),
+            Readiness::Unchecked => Badge::new("rest", "wait", format!("{prefix}not checked")),
+            Readiness::Ready => Badge::new("done", "done", format!("{prefix}ready")),
         }
     }
 }
 
-/// The services, worst first.
-pub(super) async fn fetch(client: &Client) -> Result<Vec<Service>, Error> {
-    let mut services = client.list_services(true).await?.services;
-    sort(&mut services);
-    Ok(services)
+pub(super) fn service_link(name: &str) -> Markup {
+    html! { a href=(address::service(name)) { (name) } }
 }
 
-pub(super) fn sort(services: &mut [Service]) {
-    services.sort_by_key(Condition::of);
+/// The first problem of a service, since when it is down, and what Baton is doing.
+pub(super) fn render_state(service: &Service, clock: PageClock) -> Markup {
+    html! {
+        @if let Some(problem) = service.problems.first() { p { (prose(&problem.what)) } }
+        dl class="pairs" {
+            @if let Some(since) = service.down_since { dt { "Down since" } dd { (time(Some(since))) ", for " (clock.since(since)) } }
+            @for work in &service.work { dt { "Now" } dd { a href=(address::run(&work.run)) { (work.run) } " " (work.purpose) } }
+            @if let Some(problem) = service.problems.first().filter(|_| service.needs_person) { dt { "Next" } dd { code { (problem.next) } } }
+            @else if may_be_down(service) { dt { "Next" } dd { "No person is needed yet." } }
+        }
+    }
 }
 
-pub(super) fn render(services: Option<&[Service]>, regions: &RegionList) -> Part {
+/// A card for each service that is down or needs a person, unless the card of a lost region has its action.
+pub(super) fn render_troubles(services: &[Service], moving: &BTreeSet<&str>, clock: PageClock) -> Part {
+    let troubled =
+        services.iter().filter(|one| (one.needs_person || may_be_down(one)) && !moving.contains(&*one.name));
+    let cards = html! {
+        div class="stack" id="troubles" {
+            @for service in troubled.take(MAX_TROUBLES) {
+                article class={ "brief " (if service.needs_person { "question" } else { "card" }) } {
+                    div {
+                        h2 { @if service.needs_person { (glyph("asks")) } span { (service.name) } }
+                        (render_state(service, clock))
+                    }
+                    p class="links" { a href=(address::service(&service.name)) { @if service.needs_person { "Decide…" } @else { "Open the service" } } }
+                }
+            }
+        }
+    };
+    Part::new("troubles", cards)
+}
+
+/// Everything that a row shows, apart from names and sentences.
+#[derive(PartialEq)]
+struct Look {
+    health: Health,
+    needs_person: bool,
+    sides: Vec<Option<(Duty, String)>>,
+    readiness: Option<Readiness>,
+}
+
+/// Services, which are sorted, in their rows.
+fn rows<'a>(services: &'a [Service], regions: &[&str]) -> Vec<(Look, Vec<&'a Service>)> {
+    let mut rows = Vec::<(Look, Vec<_>)>::new();
+    for service in services {
+        let look = Look {
+            health: service.health(),
+            needs_person: service.needs_person,
+            sides: regions.iter().map(|region| describe_side(service, region)).collect(),
+            readiness: service.if_lost.values().map(Readiness::of).min(),
+        };
+        match rows.iter_mut().find(|(other, _)| *other == look && services.len() > MAX_SINGLE_ROWS) {
+            Some((_, members)) => members.push(service),
+            None => rows.push((look, vec![service])),
+        }
+    }
+    rows
+}
+
+/// A column for each region, and a line through the sides of each service.
+pub(super) fn render(services: Option<&[Service]>, list: &RegionList) -> Part {
     let Some(services) = services else {
         return Card::new("services", "Services")
             .render(html! { p { "Waiting for a coordinator to answer." } });
@@ -75,158 +117,79 @@ pub(super) fn render(services: Option<&[Service]>, regions: &RegionList) -> Part
     if services.is_empty() {
         return Part::new("services", html! { div id="services" {} });
     }
-    let mut rows = 0;
-    let fits = services.iter().take_while(|service| {
-        rows += listed_regions(service).len().max(1);
-        rows <= MAX_OPEN_ROWS
-    });
-    let (open, folded) = services.split_at(fits.count().max(1));
-    let note = html! { (render_counts(services.iter().map(Condition::of))) (check_button(None)) };
-    Card::new("services", "Services").note(note).render(html! {
-        (render_regions(services, regions))
-        (render_table(open))
-        @if !folded.is_empty() {
-            details id="more-services" {
-                summary { (format::count(folded.len(), "more service")) ": " (render_counts(folded.iter().map(Condition::of))) }
-                (render_table(folded))
-            }
-        }
+    let regions = BTreeSet::from_iter(services.iter().flat_map(|one| one.regions.keys().map(String::as_str)));
+    let regions = Vec::from_iter(regions);
+    Card::new("services", "Services").note(check_button(None)).render(html! {
+        div class="scroll" id="map-scroll" { table class="map" {
+            thead { tr {
+                th { "Service" } th { "Health" }
+                @for region in &regions { th class="region" { (render_region(region, services, list)) } }
+                th { "Failover" }
+            } }
+            tbody { @for (look, members) in rows(services, &regions) { (render_row(&look, &members, &regions)) } }
+        } }
     })
 }
 
-fn render_counts(conditions: impl Iterator<Item = Condition>) -> Markup {
-    let mut counts = BTreeMap::<Condition, usize>::new();
-    conditions.for_each(|condition| *counts.entry(condition).or_default() += 1);
-    html! { span class="counts" { @for (condition, count) in counts { (condition.badge(count)) " " } } }
-}
-
-/// A box for each region of a service, with the sum of what its loss would mean.
-fn render_regions(services: &[Service], list: &RegionList) -> Markup {
-    let mut regions = BTreeMap::<&str, (Vec<ServiceState>, Vec<&PlanReadiness>)>::new();
-    for service in services {
-        for (region, state) in &service.regions {
-            let (states, recoveries) = regions.entry(region).or_default();
-            states.push(ServiceState::from_name(state));
-            recoveries.extend(service.if_lost.get(region));
-        }
-    }
+/// The name of a region, and the sum of what its loss would mean.
+fn render_region(name: &str, services: &[Service], list: &RegionList) -> Markup {
+    let recoveries = Vec::from_iter(services.iter().filter_map(|service| service.if_lost.get(name)));
+    let mut counts = BTreeMap::<Readiness, usize>::new();
+    recoveries.iter().for_each(|one| *counts.entry(Readiness::of(one)).or_default() += 1);
+    let gone = list.regions.iter().find(|one| one.region == name && one.status() != RegionStatus::Live);
     html! {
-        ul class="sites" {
-            @for (name, (states, recoveries)) in regions {
-                @let count = |state| states.iter().filter(|one| **one == state).count();
-                @let region = list.regions.iter().find(|region| region.region == name);
-                li {
-                    b { (name) } " "
-                    @if let Some(region) = region.filter(|region| region.status() != RegionStatus::Live) { (region_badge(region)) " " }
-                    (count(ServiceState::Active)) " active"
-                    @if let unknown @ 1.. = count(ServiceState::Unknown) { ", " (unknown) " unknown" }
-                    @if !recoveries.is_empty() {
-                        p {
-                            "If lost: " (render_counts(recoveries.iter().copied().map(Condition::of_recovery)))
-                            @if let Some(ms) = recoveries.iter().filter_map(|recovery| recovery.p50_ms).max() { small { "longest\u{a0}" (duration(ms)) } }
-                        }
-                    }
-                }
+        b { (name) } " " @if let Some(region) = gone { (region_badge(region)) }
+        @if !recoveries.is_empty() && gone.is_none() {
+            p class="counts" {
+                "If lost: " @for (readiness, count) in counts { (readiness.badge(&format!("{count} "))) " " }
+                @if let Some(ms) = recoveries.iter().filter_map(|one| one.p50_ms).max() { "longest\u{a0}" (duration(ms)) }
             }
         }
     }
 }
 
-/// The regions that get a row: all but those that are plainly inactive.
-fn listed_regions(service: &Service) -> Vec<(&String, ServiceState)> {
-    let regions = service.regions.iter().map(|(region, state)| (region, ServiceState::from_name(state)));
-    regions
-        .filter(|(region, state)| *state != ServiceState::Inactive || service.reasons.contains_key(*region))
-        .collect()
-}
-
-fn render_table(services: &[Service]) -> Markup {
-    let columns = [
-        Text("Service"),
-        Text("Active in"),
-        Text("Plan if lost"),
-        Short("Ready"),
-        Short("Would take"),
-        Text("Would lose"),
-        Text("Problems"),
-    ];
-    table(columns, services.iter().flat_map(service_rows))
-}
-
-fn service_rows(service: &Service) -> Vec<[Markup; 7]> {
-    let listed = listed_regions(service);
-    let mut rows: Vec<_> = listed.iter().map(|(region, state)| region_row(service, region, *state)).collect();
-    if rows.is_empty() {
-        rows.push(Default::default());
-        rows[0][1] = html! { (Badge::new("bad", "failed", "no region")) };
-    }
-    let mut inactive = service.regions_in(ServiceState::Inactive);
-    inactive.retain(|region| !service.reasons.contains_key(*region));
-    rows[0][0] = html! {
-        b { (service.name) } " " small { (service.health) }
-        @if !inactive.is_empty() { " " small { "inactive in " (format::names(&inactive, MAX_NAMED_REGIONS)) } }
-        @if let Some(lease) = &service.lease { br; small { "lease: " (lease.summary) } }
-    };
-    rows[0][6] = html! {
-        @for problem in service.problems.iter().take(MAX_PROBLEMS) { (render_problem(problem, "bad")) }
-        @if service.problems.len() > MAX_PROBLEMS { p { code { "baton service show " (service.name) } " lists more." } }
-        (rows[0][6])
-    };
-    rows
-}
-
-fn region_row(service: &Service, region: &String, state: ServiceState) -> [Markup; 7] {
-    let recovery = service.if_lost.get(region);
-    let [_, mut plan, ready, mut time, mut loss] = recovery.map(plan_row).unwrap_or_default();
-    let mut obstacle = recovery.and_then(|recovery| recovery.problems.first());
-    if recovery.is_some_and(|recovery| recovery.plan.is_empty()) {
-        (plan, time, loss, obstacle) = (html! { "none" }, html! {}, html! {}, None);
-    }
-    let badge = match state {
-        ServiceState::Active if service.silent.contains(region) => {
-            Badge::new("bad", "failed", format!("{region}: silent"))
+fn render_row(look: &Look, members: &[&Service], regions: &[&str]) -> Markup {
+    let first = members[0];
+    let has_side = |sides: &[Option<(Duty, String)>]| sides.iter().any(Option::is_some);
+    let links = html! { @for (at, one) in members.iter().enumerate() { @if at > 0 { ", " } (service_link(&one.name)) } };
+    html! {
+        tr {
+            td class="text" {
+                @if members.len() <= MAX_NAMES_IN_ROW { (links) }
+                @else { details id={ "like-" (first.name) } { summary { b { (format::count(members.len(), "service")) } } (links) } }
+            }
+            td class="text health" {
+                (health_badge(first))
+                @if let Some(problem) = first.problems.first() { br; small { (prose(&format::shorten(&problem.what, 120))) } }
+            }
+            @for (at, (region, side)) in regions.iter().zip(&look.sides).enumerate() {
+                td.side.to-left[has_side(&look.sides[..at]) && has_side(&look.sides[at..])]
+                    .to-right[has_side(&look.sides[..=at]) && has_side(&look.sides[at + 1..])] data-label=(region) {
+                    @if let Some((duty, word)) = side { span.pill.serves[*duty == Duty::Serves] { (duty_badge(*duty, word)) } }
+                }
+            }
+            td class="short" data-label="Failover" { @if let Some(readiness) = look.readiness { (readiness.badge("")) } }
         }
-        ServiceState::Active => Badge::new("done", "done", region),
-        ServiceState::Inactive => Badge::new("rest", "skip", format!("{region}: inactive for now")),
-        _ => Badge::new("you", "doubt", format!("{region}: unknown")),
-    };
-    let is_told = |text: &str| service.problems.iter().any(|problem| problem.what.contains(text));
-    let remarks = html! {
-        @if let Some(reason) = service.reasons.get(region).filter(|reason| !is_told(reason)) { p { (region) ": " (prose(reason)) } }
-        @if let Some(problem) = obstacle.filter(|problem| !is_told(&problem.what)) { (render_problem(problem, "")) }
-    };
-    [html! {}, html! { (badge) }, plan, ready, time, loss, remarks]
+    }
 }
 
-fn render_problem(problem: &ReadinessProblem, class: &str) -> Markup {
-    html! { p class=(class) { (prose(&problem.summary())) br; code { (problem.next) } } }
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-/// The service and the word, `active` or `standby`, of a default such as `${services.shop.active}`.
-fn parse_default(param: &OutlinedParam) -> Option<(&str, &str)> {
-    param
-        .default
-        .as_ref()?
-        .strip_prefix("${")?
-        .strip_suffix('}')?
-        .trim()
-        .strip_prefix("services.")?
-        .rsplit_once('.')
-}
-
-/// The parameter with the region that its default stands for. The form sends that region, so a run never goes in
-/// another direction than the one that the visitor has seen.
-pub(super) async fn resolve_default(client: &Client, param: &OutlinedParam) -> OutlinedParam {
-    let Some((name, word)) = parse_default(param) else { return param.clone() };
-    let service = client.get_service(name, true).await.unwrap_or_default().service;
-    let default = service.defaults.get(word).cloned();
-    let origin = match &default {
-        Some(region) => format!("The {word} region of {name} is {region} now."),
-        None => format!("No single region is the {word} one of {name} now, so enter one."),
-    };
-    let description = param.description.iter().map(|text| format::sentence(text)).chain([origin]);
-    let choices =
-        if param.choices.is_empty() { service.regions.into_keys().collect() } else { param.choices.clone() };
-    let description = Some(description.collect::<Vec<_>>().join(" "));
-    OutlinedParam { name: param.name.clone(), default, description, choices }
+    #[test]
+    fn many_services_share_the_rows_of_those_that_look_the_same() {
+        let service = |number: usize| {
+            let mut service = Service::default();
+            (service.name, service.health) =
+                (format!("s{number}"), if number == 0 { "down" } else { "serving" }.into());
+            service.regions.insert(["east", "west"][number % 2].into(), "active".into());
+            service
+        };
+        let sizes = |count| {
+            let services = Vec::from_iter((0..count).map(service));
+            Vec::from_iter(rows(&services, &["east", "west"]).iter().map(|(_, members)| members.len()))
+        };
+        assert_eq!((sizes(5), sizes(200)), (vec![1; 5], vec![1, 100, 99]));
+    }
 }

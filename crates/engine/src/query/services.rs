@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use baton_lease::Health;
 use baton_plan::Plan;
+use baton_plan::automation::Kind;
 use baton_plan::service::{Service, lock_of_service};
 
 use crate::plans::kind::PlanKind;
@@ -69,25 +70,17 @@ impl State {
         }
         problems.extend(self.keeper_problems(name));
         problems.extend(self.missing_parts(name));
-        let named = |counts: fn(&RegionStatus) -> bool| {
-            Vec::from_iter(regions.iter().filter(|one| counts(one)).map(|one| &*one.region))
-        };
-        let (active, serving) = (
-            named(|one| one.is_active == Some(true)),
-            named(|one| one.is_active == Some(true) && !one.is_silent),
-        );
+        let active =
+            Vec::from_iter(regions.iter().filter(|one| one.is_active == Some(true)).map(|one| &*one.region));
         if let Some(most) = service.at_most.filter(|most| active.len() > *most as usize) {
             let what = format!("{name} is active in {}, but its limit is {most}", active.join(", "));
-            problems
-                .push(Problem::new(what, format!("baton service set {name} REGION inactive --reason \"…\"")));
+            let next = format!("baton service set {name} REGION inactive --reason \"…\"");
+            problems.push(Problem::new(format!("{what}. Stop one side, and record that"), next));
         }
-        // While a run moves a service with one writer, it is expected to be active nowhere.
-        let least = service.at_least.or((!self.is_being_moved(name)).then_some(1));
-        if let Some(least) = least.filter(|least| serving.len() < *least as usize) {
-            let what = match &serving[..] {
-                [] => format!("{name} is not known to be active in any region that answers"),
-                some => format!("{name} serves only in {}, but needs {least} regions", some.join(", ")),
-            };
+        // The pilot describes a service that serves nowhere.
+        let serving = Vec::from_iter(self.records().serving(name));
+        if let Some(least) = service.at_least.filter(|least| (1..*least as usize).contains(&serving.len())) {
+            let what = format!("{name} serves only in {}, but needs {least} regions", serving.join(", "));
             problems.push(Problem::new(what, "baton ready"));
         }
         Some(ServiceStatus { regions, problems })
@@ -122,6 +115,29 @@ impl State {
     /// Whether the engine calls a person for this service by itself, or a run is moving it.
     pub fn is_attended(&self, name: &str) -> bool {
         self.service(name).is_some_and(|(_, record)| record.outage.is_some()) || self.is_being_moved(name)
+    }
+
+    /// Whether the engine has called a person about the outage of a service with handwritten plans.
+    pub fn has_reported_outage(&self, name: &str) -> bool {
+        self.service(name).and_then(|(_, record)| record.outage).is_some_and(|outage| outage.is_reported)
+    }
+
+    /// The run that changes a service with handwritten plans, or waits for its turn to move it.
+    pub fn run_changing(&self, name: &str) -> Option<&Run> {
+        let holder = self.locks.holder(self.rules(), &lock_of_service(name));
+        let moves = |run: &Run| run.services.moving().is_some_and(|one| one.service == name);
+        let holding = holder.and_then(|lock| self.runs.get(&lock.owner.run)).map(|run| &**run);
+        holding.or_else(|| self.active_runs().find(|run| moves(run) && !run.is_offer()).map(|run| &**run))
+    }
+
+    /// Whether an enabled trigger could start a plan that changes a service, and none has asked a person instead.
+    pub fn awaits_trigger(&self, name: &str) -> bool {
+        let plans = self.plans_changing(name);
+        let mut triggers = self.automations.enabled(Kind::Trigger).filter_map(|(_, one)| one.trigger());
+        let has_asked = self.active_runs().any(|run| run.is_offer() && plans.contains(&run.plan));
+        self.automations.off().is_none()
+            && !has_asked
+            && triggers.any(|trigger| plans.contains(&trigger.then.plan))
     }
 
     /// The services that a run changes.
@@ -205,7 +221,7 @@ impl State {
     }
 
     /// An unknown region is a problem, unless a step is changing it right now.
-    pub(crate) fn problem_of_side(&self, name: &str, region: &str) -> Option<Problem> {
+    pub fn problem_of_side(&self, name: &str, region: &str) -> Option<Problem> {
         let side = self.services.side(name, region)?;
         match self.regions().activity(region, side) {
             Activity::Active | Activity::Inactive => return None,

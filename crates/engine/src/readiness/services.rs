@@ -106,12 +106,8 @@ impl Survey {
     /// Adds the services that the played run leaves in too few regions. The guard lets it deactivate a silent region.
     pub(super) fn check_serving(&mut self, played: &State) {
         for (name, before) in &self.services {
-            let Some(((service, record), status)) = played.service(name).zip(played.service_status(name))
-            else {
-                continue;
-            };
-            let serving =
-                status.regions.iter().filter(|one| one.is_active == Some(true) && !one.is_silent).count();
+            let Some((service, record)) = played.service(name) else { continue };
+            let serving = played.records().serving(name).count();
             let has_changed = record.generation != before.generation;
             if let Some(least) = service.at_least.filter(|least| has_changed && serving < *least as usize) {
                 let what = format!("{name} would serve in {serving} of its regions, but needs {least}");

@@ -11,7 +11,8 @@ use baton_plan::params::is_in_site;
 use super::side::{Side, Symptom, sides};
 use crate::facts::Facts;
 use crate::problems::{
-    Finding, PATIENCE_MS, finding, keeps_failing, last_failure, show, status_failure, unattended,
+    Finding, PATIENCE_MS, finding, format_outage, keeps_failing, last_failure, show, status_failure,
+    unattended,
 };
 
 /// A side that was drained this often within an hour calls a person.
@@ -48,7 +49,7 @@ pub(crate) fn cause(facts: &Facts<'_>) -> String {
 pub(crate) fn find(facts: &Facts<'_>) -> Vec<Finding> {
     let (name, mut all) = (facts.service.name, Vec::new());
     if serves(facts) == Some(false) {
-        let text = format!("{name} is down: {}", cause(facts));
+        let text = format_outage(name, true, &cause(facts));
         all.push(finding(facts.outage_ms() >= PATIENCE_MS, text, remedy(facts)));
     }
     for find in [share, commands] {

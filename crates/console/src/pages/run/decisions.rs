@@ -95,7 +95,8 @@ fn run_offers(run: &RunView) -> Vec<Offer> {
 /// The answers to the question of a paused run.
 pub(in crate::pages) fn paused_offers(run: &RunView) -> Vec<Offer> {
     if !has_begun(run) {
-        let start = Offer { label: "Start the run", ..Offer::decision(Resume, "Its first steps begin now.") };
+        let start =
+            Offer { label: "Start the run".into(), ..Offer::decision(Resume, "Its first steps begin now.") };
         return vec![start, Offer::decision(Cancel, "It ends before its first step.")];
     }
     let [cancel, cancel_and_undo] = cancel_offers(run);

@@ -17,6 +17,9 @@ use super::{Handled, OperatorService, without_roles};
 use crate::clock::wall_ms;
 use crate::grpc::convert::rejected;
 
+/// A larger ticket keeps only the groups that have a role. nginx takes 4096 bytes for all headers of an answer.
+const MAX_FULL_TICKET_BYTES: usize = 2500;
+
 impl OperatorService {
     pub(super) async fn handle_create_login_link(
         &self,
@@ -61,11 +64,11 @@ impl OperatorService {
             VerifiedIdentity { name, groups: person.groups, made_s: now_s(), ends_s, ..own }
         };
         tracing::info!(name = %person.name, "logs in to the console");
-        let ticket = ticket::issue(&credentials.folder(), person.clone()).or_else(|_| {
-            // Some people have more groups than a cookie holds.
+        let mut ticket = ticket::issue(&credentials.folder(), person.clone());
+        if !ticket.as_ref().is_ok_and(|ticket| ticket.len() <= MAX_FULL_TICKET_BYTES) {
             person.groups.retain(|group| self.has_grant(group));
-            ticket::issue(&credentials.folder(), person)
-        });
+            ticket = ticket::issue(&credentials.folder(), person);
+        }
         Ok(LogInResponse { ticket: ticket.map_err(|error| Status::aborted(error.0))? })
     }
 

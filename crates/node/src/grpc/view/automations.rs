@@ -22,7 +22,7 @@ pub(crate) fn automations(
     let all = state.automations.by_name().iter().filter(|((of, _), _)| *of == kind);
     let wanted = all.filter(|((_, found), _)| name.is_none_or(|name| name == found));
     api::ListAutomationsResponse {
-        automations: wanted.map(|(_, one)| automation(state, one)).collect(),
+        automations: wanted.map(|(_, one)| automation(state, one, name.is_none())).collect(),
         off: state.automations.off().map(disabled_by),
         revision,
     }
@@ -58,7 +58,7 @@ fn disabled_by(word: &DisabledBy) -> api::AutomationWord {
     api::AutomationWord { operator, reason, at_ms: at.stamp.wall_ms }
 }
 
-fn automation(state: &State, one: &Registered) -> api::AutomationView {
+fn automation(state: &State, one: &Registered, is_listed: bool) -> api::AutomationView {
     let (kind, about) = (one.automation.kind(), one.automation.about().clone());
     let (mut when, then) = describe_automation(&one.automation);
     if let Automation::Drill(Drill { schedule: Some(_), .. }) = &one.automation
@@ -68,7 +68,7 @@ fn automation(state: &State, one: &Registered) -> api::AutomationView {
     }
     api::AutomationView {
         dataset: if kind == Kind::Dataset { dataset(state, &about.name, wall_ms()) } else { None },
-        service: if kind == Kind::Service { service(state, &about.name) } else { None },
+        service: if kind == Kind::Service { service(state, &about.name, is_listed) } else { None },
         kind: kind.word().into(),
         name: about.name,
         owner: about.owner.unwrap_or_default(),

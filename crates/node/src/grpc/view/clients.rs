@@ -5,7 +5,7 @@ use baton_engine::State;
 use baton_engine::clients::{Clients, Outage, Receipt, Span, Trace};
 use baton_engine::run::Run;
 
-const MAX_OUTAGES: usize = 10;
+pub(super) const MAX_OUTAGES: usize = 10;
 const MAX_MESSAGES: usize = 50;
 /// Alerts and pages belong to a run from this long before its outage until this long after its end.
 const BEFORE_MS: i64 = 15 * 60_000;
@@ -29,16 +29,16 @@ pub(super) fn canary(clients: &Clients) -> Vec<api::CanaryView> {
     views.collect()
 }
 
-/// The newest outages that `is_wanted` selects, the newest first.
+/// The outages that `is_wanted` selects, the newest first.
 pub(super) fn outages(
     state: &State,
     service: &str,
     now_ms: i64,
     is_wanted: impl Fn(&Outage) -> bool,
-) -> Vec<api::OutageView> {
+) -> impl Iterator<Item = api::OutageView> {
     let is_kept =
         |outage: &Outage| outage.ended.is_none_or(|ended| ended.time_ms >= state.retention.deleted_until_ms);
-    let view = |outage: &Outage| api::OutageView {
+    let view = move |outage: &Outage| api::OutageView {
         service: service.to_owned(),
         began_at_ms: outage.began_wall_ms,
         ended_at_ms: outage.ended.map(|ended| ended.wall_ms),
@@ -51,7 +51,7 @@ pub(super) fn outages(
     };
     let all =
         state.service(service).into_iter().flat_map(|(_, record)| record.clients().outages.iter().rev());
-    all.filter(|outage| is_kept(outage) && is_wanted(outage)).take(MAX_OUTAGES).map(view).collect()
+    all.filter(move |outage| is_kept(outage) && is_wanted(outage)).map(view)
 }
 
 fn receipt(receipt: &Receipt) -> api::ReceiptView {
@@ -68,7 +68,9 @@ fn receipt(receipt: &Receipt) -> api::ReceiptView {
 pub(crate) fn run_context(state: &State, run: &Run, now_ms: i64) -> api::RunContext {
     let (began_ms, ended_ms) =
         (run.started.stamp.wall_ms, run.ended.map_or(now_ms, |ended| ended.stamp.wall_ms));
-    let during = |service| outages(state, service, now_ms, |outage| outage.overlaps(began_ms, ended_ms));
+    let during = |service| {
+        outages(state, service, now_ms, move |outage| outage.overlaps(began_ms, ended_ms)).take(MAX_OUTAGES)
+    };
     let outages = Vec::from_iter(state.services_of(run).flat_map(during));
     let beginnings = outages.iter().map(|outage| outage.began_at_ms).chain(run.outage_began_wall_ms);
     let window =

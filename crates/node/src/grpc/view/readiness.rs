@@ -109,19 +109,17 @@ impl ServiceLoss {
             view.warnings.extend(missing);
             return view;
         }
-        let (what, next) = match region {
+        let obstacle = match region {
             Some(region) => {
-                (format!("no plan would move {service} out of {region}"), "baton plan new".to_owned())
+                Some(Problem::new(format!("no plan would move {service} out of {region}"), "baton plan new"))
             }
-            None => (
-                format!("{service} is not known to be active in any region"),
-                format!("baton service show {service}"),
-            ),
+            None => baton_pilot::decide(state, service, state.stamp_at(now_wall_ms))
+                .and_then(|decision| decision.problems.into_iter().next()),
         };
         api::PlanReadiness {
             if_lost: region.clone().unwrap_or_default(),
             ready: Some(false),
-            problems: missing.chain([problem(Problem::new(what, next))]).collect(),
+            problems: missing.chain(obstacle.map(problem)).collect(),
             ..api::PlanReadiness::default()
         }
     }

@@ -12,7 +12,8 @@ use super::clients;
 use super::readiness::{problem, recoveries};
 use crate::clock::wall_ms;
 
-pub(crate) fn service(state: &State, name: &str) -> Option<api::ServiceView> {
+/// A list of all services has only the newest outages of each.
+pub(crate) fn service(state: &State, name: &str, is_listed: bool) -> Option<api::ServiceView> {
     let (service, record) = state.service(name)?;
     let status = state.service_status(name)?;
     let now = state.stamp_at(wall_ms());
@@ -38,7 +39,15 @@ pub(crate) fn service(state: &State, name: &str) -> Option<api::ServiceView> {
             .rules()
             .watches_clients()
             .then(|| clients::availability(record.clients(), now.wall_ms)),
-        outages: clients::outages(state, name, now.wall_ms, |_| true),
+        outages: clients::outages(state, name, now.wall_ms, |_| true)
+            .take(if is_listed { clients::MAX_OUTAGES } else { usize::MAX })
+            .collect(),
+        work: baton_pilot::work(state, name)
+            .into_iter()
+            .map(|(run, purpose)| api::ServiceWorkView { run, purpose })
+            .collect(),
+        needs: service.needs.clone(),
+        can_move: managed.is_some() || service.move_plan.is_some() || service.join_plan.is_some(),
         problems: decision.problems.into_iter().map(problem).collect(),
         plans: state.plans_changing(name),
         data: service.data.clone(),
@@ -70,6 +79,12 @@ fn side(service: &ManagedService<'_>, side: &ManagedSide) -> api::ManagedSideVie
         loss_ms: service.loss_ms(region).filter(|_| service.writer() != Some(region)),
         share: share.and_then(|share| share.percent).map(u32::from),
         drained_by: share.and_then(|share| share.drained_by.clone()).unwrap_or_default(),
+        obstacle: service
+            .obstacle(region)
+            .filter(|_| service.writer().is_some_and(|writer| writer != region))
+            .map(|obstacle| service.describe(region, obstacle))
+            .unwrap_or_default(),
+        may_take_over: side.may_take_over,
         sick: share.is_some_and(|share| share.is_sick),
     }
 }

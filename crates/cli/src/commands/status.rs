@@ -1,0 +1,45 @@
+//! `baton status`: what is down, what Baton is doing, and what needs a person.
+
+use baton_client::Search;
+use baton_client::view::Health;
+
+use crate::commands::cluster::status_failure;
+use crate::commands::flags::QueryArgs;
+use crate::failure::{Exit, Failure};
+use crate::output;
+use crate::render::Summary;
+
+const MAX_ASKING_RUNS: u32 = 5000;
+
+/// Flags of `baton status`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct StatusArgs {
+    /// Exit with 3 unless there are services, and all of them are `serving`
+    #[arg(long)]
+    strict: bool,
+    #[command(flatten)]
+    query: QueryArgs,
+}
+
+pub(crate) async fn run(StatusArgs { strict, query }: StatusArgs) -> Result<Exit, Failure> {
+    let client = query.connection.client()?;
+    let cluster = client.cluster_status().await.map_err(status_failure)?;
+    let is_stale = cluster.leader.is_none();
+    let mut asking = Search::default();
+    (asking.filter.limit, asking.needs_person, asking.or_question) = (MAX_ASKING_RUNS, true, true);
+    let (services, runs, moves) = tokio::join!(
+        client.list_services(is_stale),
+        client.find_runs(&asking, is_stale),
+        client.list_moves(Vec::new(), is_stale)
+    );
+    // A coordinator of an older release has no moves.
+    let summary = Summary::new(cluster, services?.services, runs?.runs, &moves.unwrap_or_default());
+    output::print(&summary, query.output)?;
+    let is_well =
+        !summary.services.is_empty() && summary.services.iter().all(|one| one.health() == Health::Serving);
+    Ok(match (is_stale, strict && !is_well) {
+        (true, _) => Exit::NoQuorum,
+        (_, true) => Exit::InvalidPlan,
+        _ => Exit::Done,
+    })
+}

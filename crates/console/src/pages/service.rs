@@ -1,0 +1,149 @@
+//! The page of a service: its health, its sides, its outages, and the decisions about it.
+
+pub(crate) mod decisions;
+mod outages;
+mod sides;
+
+use baton_client::view::{Service, ServiceDetails};
+use baton_client::{Client, Error};
+use baton_report::services::headline;
+use futures::future::join_all;
+use maud::html;
+
+use super::form::FormOptions;
+use super::layout::{Card, render_headline, stale_warning};
+use super::page_clock::{PageClock, system_time_ms};
+use super::readiness::{plan_row, render_problems};
+use super::services::{render_state, service_link};
+use super::table::Column::{Short, Text};
+use super::table::table;
+use crate::badge::health_badge;
+use crate::rendered_page::{Part, RenderedPage};
+use crate::text::prose;
+
+const MAX_NEEDS: usize = 20;
+
+#[derive(Debug, Clone)]
+pub(crate) struct Data {
+    details: ServiceDetails,
+    /// Those that are registered.
+    needs: Vec<Service>,
+    /// When it was read, if no leader has answered since.
+    stale_since_ms: Option<i64>,
+    fetched_ms: i64,
+}
+
+impl Data {
+    pub(super) async fn fetch(client: &Client, name: &str, is_first: bool) -> Result<Data, Error> {
+        let (details, is_stale) = match client.get_service(name, false).await {
+            Err(Error::NoQuorum(_)) if is_first => (client.get_service(name, true).await?, true),
+            answer => (answer?, false),
+        };
+        let needs = details.service.needs.iter().take(MAX_NEEDS).map(|need| client.get_service(need, true));
+        let needs = join_all(needs).await.into_iter().flatten().map(|need| need.service).collect();
+        let fetched_ms = system_time_ms();
+        Ok(Data { details, needs, stale_since_ms: is_stale.then_some(fetched_ms), fetched_ms })
+    }
+
+    pub(super) fn into_stale(self) -> Data {
+        Data { stale_since_ms: self.stale_since_ms.or(Some(self.fetched_ms)), ..self }
+    }
+
+    pub(super) fn revision(&self) -> u64 {
+        self.details.revision
+    }
+
+    pub(super) fn render(&self, clock: PageClock, forms: &FormOptions) -> RenderedPage {
+        let service = &self.details.service;
+        let (title, badge) = match self.stale_since_ms {
+            Some(_) => (format!("Baton cannot tell how {} is", service.name), None),
+            None => {
+                (headline(std::slice::from_ref(service)).unwrap_or_default(), Some(health_badge(service)))
+            }
+        };
+        let owner = service.owner.as_ref().map(|owner| format!("Owner: {owner}"));
+        let about = crate::format::join_with_dots(
+            &[service.description.as_deref(), owner.as_deref()].map(Option::unwrap_or_default),
+        );
+        let lead = html! { section class="lead" id="lead" { (render_headline(&title, badge)) @if !about.is_empty() { p { (about) } } } };
+        let parts = vec![
+            stale_warning(self.stale_since_ms),
+            Part::new("lead", lead),
+            self.render_trouble(clock),
+            sides::render(service),
+            outages::render(service),
+            decisions::render(service, forms),
+            self.render_needs(),
+            render_recoveries(service),
+            Card::new("file", "File").render(
+                html! { details id="source" { summary { "Show the file" } pre { (service.source) } } },
+            ),
+        ];
+        let arrange = |parts: &[maud::Markup]| {
+            let [stale, lead, trouble, sides, outages, decisions, needs, recoveries, file] = parts else {
+                return html! {};
+            };
+            html! {
+                (stale) (lead) (trouble)
+                div class="half service" { div class="stack" { (sides) (outages) } div class="stack" { (decisions) (needs) (recoveries) (file) } }
+            }
+        };
+        RenderedPage { arrange, ..RenderedPage::new(&title, parts) }
+    }
+
+    fn render_trouble(&self, clock: PageClock) -> Part {
+        let service = &self.details.service;
+        // The remedy of some problems is to look at this page.
+        let own_command = format!("baton service show {}", service.name);
+        let further = service.problems.iter().enumerate().map(|(at, problem)| {
+            let has_command = problem.next != own_command && (at > 0 || !service.needs_person && !baton_report::services::may_be_down(service));
+            html! { @if at > 0 { p { (prose(&problem.what)) } } @if has_command { p { code { (problem.next) } } } }
+        });
+        let card = html! {
+            div id="trouble" {
+                @if !service.problems.is_empty() || !service.work.is_empty() {
+                    section class=(if service.needs_person { "question" } else { "card" }) {
+                        (render_state(service, clock))
+                        @for problem in further { (problem) }
+                    }
+                }
+            }
+        };
+        Part::new("trouble", card)
+    }
+
+    fn render_needs(&self) -> Part {
+        if self.needs.is_empty() {
+            return Part::new("needs", html! { div id="needs" {} });
+        }
+        let rows = self.needs.iter().map(|need| [service_link(&need.name), html! { (health_badge(need)) }]);
+        Card::new("needs", "Needs").render(table([Text("Service"), Text("Health")], rows))
+    }
+}
+
+/// The recorded readiness for the loss of each region in which it is active.
+fn render_recoveries(service: &Service) -> Part {
+    let rows = service.if_lost.iter().map(|(region, recovery)| {
+        let [_, plan, ready, time, loss] = plan_row(recovery);
+        [
+            html! { b { (region) } },
+            if recovery.plan.is_empty() {
+                html! { "–" }
+            } else {
+                plan
+            },
+            ready,
+            time,
+            loss,
+        ]
+    });
+    let mut obstacles =
+        Vec::from_iter(service.if_lost.values().flat_map(|recovery| recovery.problems.clone()));
+    obstacles.retain(|obstacle| service.problems.iter().all(|problem| problem.what != obstacle.what));
+    obstacles.dedup();
+    let columns = [Short("Region"), Text("Plan"), Short("Ready"), Short("Would take"), Text("Would lose")];
+    Card::new("recoveries", "If a region were lost").render(html! {
+        @if service.if_lost.is_empty() { p { "No region is known to serve it." } } @else { (table(columns, rows)) }
+        (render_problems("you", &obstacles))
+    })
+}

@@ -1,0 +1,88 @@
+//! Draws the sides of a service, who follows whom, the lease and the canaries.
+
+use baton_client::view::{Service, ServiceSide};
+use baton_report::services::{Duty, describe_side};
+use maud::{Markup, html};
+
+use crate::badge::{Badge, duty_badge};
+use crate::format::{data_loss, duration};
+use crate::pages::layout::Card;
+use crate::rendered_page::Part;
+use crate::text::prose;
+
+pub(super) fn render(service: &Service) -> Part {
+    let primary = service.sides.iter().find(|side| side.primary);
+    let regions: Vec<&String> = match service.sides.is_empty() {
+        true => service.regions.keys().collect(),
+        false => service.sides.iter().map(|side| &side.region).collect(),
+    };
+    Card::new("sides", "Sides").render(html! {
+        @match primary {
+            Some(primary) if service.sides.len() > 1 => div class="topology" {
+                (render_side(service, &primary.region))
+                ul { @for side in service.sides.iter().filter(|side| !side.primary) { li { (render_link(side)) (render_side(service, &side.region)) } } }
+            },
+            _ => div class="peers" { @for region in regions { (render_side(service, region)) } },
+        }
+        @if service.canary.is_empty() { p { small { "No canary reports what clients see." } } }
+    })
+}
+
+/// The arrow from the primary to another side.
+fn render_link(side: &ServiceSide) -> Markup {
+    html! {
+        p.arrow.broken[!side.follows] {
+            @if side.follows { "follows" } @else if side.open.is_some() { "does not follow" } @else { "has no data" }
+        }
+    }
+}
+
+fn render_side(service: &Service, region: &str) -> Markup {
+    let Some((duty, word)) = describe_side(service, region) else { return html! {} };
+    let side = service.sides.iter().find(|side| side.region == region);
+    let canaries = Vec::from_iter(service.canary.iter().filter(|result| result.side == region));
+    html! {
+        div.box.serves[duty == Duty::Serves].fails[duty == Duty::Fails] {
+            header { h3 { (region) } (duty_badge(duty, &word)) }
+            dl class="pairs" {
+                @if let Some(side) = side { (render_facts(side)) }
+                @if let Some(reason) = service.reasons.get(region) { dt { "Reason" } dd { (prose(reason)) } }
+                @if let Some(lease) = describe_lease(service, region) { dt { "Lease" } dd { (lease) } }
+                @if !canaries.is_empty() {
+                    dt { "Canary" }
+                    dd { @for result in canaries { p { @match &result.failure {
+                        None => (Badge::new("done", "done", format!("served from {}", result.from))),
+                        Some(why) => { (Badge::new("bad", "failed", format!("fails from {}", result.from))) br; small { (why) } },
+                    } } } }
+                }
+            }
+        }
+    }
+}
+
+fn render_facts(side: &ServiceSide) -> Markup {
+    html! {
+        @if let Some(host) = &side.host { dt { "Address" } dd { (host) @if let Some(port) = side.port { ":" (port) } } }
+        @match side.share {
+            Some(share) => { dt { "Share" } dd { progress max="100" value=(share) aria-label="Share" {} " " (share) "\u{a0}%" } },
+            None => { dt { "Server" } dd { (side.role) } },
+        }
+        @if let Some(person) = &side.drained_by { dt { "Drained by" } dd { (person) } }
+        @if !side.primary && side.open.is_some() { dt { "Would lose" } dd { (data_loss(side.loss_ms)) } }
+        @if let Some(obstacle) = &side.obstacle { dt { "Failover" } dd { (prose(obstacle)) } }
+    }
+}
+
+fn describe_lease(service: &Service, region: &str) -> Option<String> {
+    let lease = service.lease.as_ref()?;
+    let keeper = match lease.keepers.get(region)?.as_str() {
+        "open" => "the keeper lets clients in",
+        "closed" => "the keeper refuses clients",
+        _ => "the keeper is not heard",
+    };
+    Some(match lease.lasts_ms {
+        _ if lease.holder.as_deref() != Some(region) => keeper.to_owned(),
+        Some(ms) => format!("here, for {} at a time; {keeper}", duration(ms)),
+        None => format!("here, and it cannot run out; {keeper}"),
+    })
+}

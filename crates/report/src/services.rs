@@ -1,0 +1,132 @@
+//! The words in which commands and pages describe services. All judgements come from `health`.
+
+use baton_client::view::{Health, Service, ServiceState};
+
+/// A headline names this many services, and counts more.
+const MAX_NAMED: usize = 3;
+/// Each health with its phrases for one and for several services, the worst first.
+const PHRASES: [(Health, &str, &str); 5] = [
+    (Health::Down, "is down", "are down"),
+    (Health::Unknown, "may be down", "may be down"),
+    (Health::Degraded, "is degraded", "are degraded"),
+    (Health::Paused, "is paused", "are paused"),
+    (Health::Serving, "is serving", "are serving"),
+];
+
+/// A health of a newer release counts as unknown.
+fn rank(service: &Service) -> usize {
+    PHRASES.iter().position(|(health, ..)| *health == service.health()).unwrap_or(1)
+}
+
+/// Whether clients may get no answer.
+pub fn may_be_down(service: &Service) -> bool {
+    rank(service) <= 1
+}
+
+/// Puts the services that need a person first, and then the worst.
+pub fn sort(services: &mut [Service]) {
+    services.sort_by_key(|service| (!service.needs_person, rank(service)));
+}
+
+/// The worst health and the services that have it, as in `shop is down, and needs a person`. `None` without services.
+pub fn headline(services: &[Service]) -> Option<String> {
+    let worst = services.iter().map(rank).min()?;
+    let named = Vec::from_iter(services.iter().filter(|service| rank(service) == worst));
+    let (health, one, several) = PHRASES[worst];
+    let state = match (&named[..], named.len(), services.len()) {
+        ([only], ..) => format!("{} {one}", only.name),
+        (_, count, all) if count == all && (health == Health::Serving || count > MAX_NAMED) => {
+            format!("All {all} services {several}")
+        }
+        ([first @ .., last], ..=MAX_NAMED, _) => {
+            let first = Vec::from_iter(first.iter().map(|service| &*service.name));
+            format!("{} and {} {several}", first.join(", "), last.name)
+        }
+        (_, count, all) => format!("{count} of {all} services {several}"),
+    };
+    let asking = Vec::from_iter(services.iter().filter(|service| service.needs_person));
+    Some(match &asking[..] {
+        [] => state,
+        [_] if asking == named => format!("{state}, and needs a person"),
+        _ if asking == named => format!("{state}, and need a person"),
+        [only] => format!("{state}, and {} needs a person", only.name),
+        _ => format!("{state}, and {} need a person", asking.len()),
+    })
+}
+
+/// The part that a side plays.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Duty {
+    /// Clients should be served here.
+    Serves,
+    /// It follows the primary, or could be started.
+    StandsBy,
+    /// It should serve or stand by, and does not.
+    Fails,
+}
+
+/// The duty of the side in a region, and a word for its state. `None` if the service has no side there.
+pub fn describe_side(service: &Service, region: &str) -> Option<(Duty, String)> {
+    let state = ServiceState::from_name(service.regions.get(region)?);
+    let is_silent = service.silent.iter().any(|silent| silent == region);
+    let Some(side) = service.sides.iter().find(|side| side.region == region) else {
+        let (duty, word) = match state {
+            _ if is_silent => (Duty::Fails, "silent"),
+            ServiceState::Inactive => (Duty::StandsBy, "inactive"),
+            _ if service.health() == Health::Down => (Duty::Fails, "down"),
+            ServiceState::Active if !may_be_down(service) => (Duty::Serves, "active"),
+            _ => (Duty::Fails, "unknown"),
+        };
+        return Some((duty, word.to_owned()));
+    };
+    let role = if is_silent && side.role == "unknown" { "silent" } else { &side.role };
+    Some(match side.share {
+        Some(0) if side.sick => (Duty::Fails, "sick, drained".to_owned()),
+        Some(0) => (Duty::StandsBy, "drained".to_owned()),
+        Some(_) if side.sick => (Duty::Fails, "sick".to_owned()),
+        Some(100) => (Duty::Serves, "active".to_owned()),
+        Some(share) => (Duty::Serves, format!("{share} % of its share")),
+        None if side.primary && service.health() == Health::Down => (Duty::Fails, "primary, down".to_owned()),
+        None if side.primary && may_be_down(service) => (Duty::Fails, "primary, unknown".to_owned()),
+        None if side.primary => (Duty::Serves, "primary".to_owned()),
+        None if side.follows => (Duty::StandsBy, "copy".to_owned()),
+        None if role == "standby" && may_be_down(service) => (Duty::StandsBy, "copy".to_owned()),
+        None if role == "stopped" && side.open.is_none() => (Duty::StandsBy, "spare".to_owned()),
+        None if role == "standby" => (Duty::Fails, "not following".to_owned()),
+        None if role == "primary" => (Duty::Fails, "runs as a primary".to_owned()),
+        None => (Duty::Fails, role.to_owned()),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A `!` marks a service that needs a person.
+    fn headline_of(healths: &str) -> String {
+        let services = healths.split(' ').zip('a'..).map(|(health, name)| {
+            let mut service = Service::default();
+            (service.name, service.needs_person) = (name.to_string(), health.ends_with('!'));
+            service.health = health.trim_end_matches('!').to_owned();
+            service
+        });
+        headline(&Vec::from_iter(services)).unwrap()
+    }
+
+    #[test]
+    fn the_headline_names_the_worst_services_and_those_that_need_a_person() {
+        for (healths, expected) in [
+            ("serving", "a is serving"),
+            ("serving serving", "All 2 services are serving"),
+            ("serving paused degraded", "c is degraded"),
+            ("degraded down!", "b is down, and needs a person"),
+            ("degraded! down", "b is down, and a needs a person"),
+            ("down! down! serving", "a and b are down, and need a person"),
+            ("down! down! down down unknown", "4 of 5 services are down, and 2 need a person"),
+            ("serving a-later-word", "b may be down"),
+        ] {
+            assert_eq!(headline_of(healths), expected);
+        }
+    }
+}
