@@ -44,7 +44,14 @@ const PATIENCE: Duration = Duration::from_secs(120);
 fn plans_and_runs() {
     let mut reader = Reader::new();
     std::os::unix::fs::symlink(project().join("cluster"), reader.path("cluster")).expect("a link");
-    for page in ["README.md", FIRST_PLAN, "cluster/plans/README.md", "cluster/outage.md", EXAMPLES, "cluster/apply.md"] {
+    for page in [
+        "README.md",
+        FIRST_PLAN,
+        "cluster/plans/README.md",
+        "cluster/outage.md",
+        EXAMPLES,
+        "cluster/apply.md",
+    ] {
         reader.follow(page);
     }
     assert_eq!(reader.read("baton/greetings"), "hello\n", "the leader was killed, and nothing was repeated");

@@ -270,6 +270,7 @@ fn takeover(facts: &Facts<'_>) -> Outlook {
             let is_hopeless = facts.is_down()
                 && need.is_none()
                 && (facts.has_had_its_chance()
+                    || facts.has_just_failed(Job::Start, writer)
                     || !facts.answers(writer)
                     || facts.ports(writer) == Ports::RunOut);
             Outlook {

@@ -45,6 +45,7 @@ esac
 [ ! -e "$data/promote" ] || { output role=starting; exit; }
 
 # Planning the views of statistics costs more than all the rest.
+# After a change of the timeline, the receiver shows its `conninfo` as it was written, with quotes.
 # A slot of a side that has left or stays away would fill the disk, and no other command runs meanwhile.
 sql="SELECT count(pg_drop_replication_slot(slot_name)) AS dropped FROM pg_get_replication_slots()
   WHERE slot_name ~ '^baton_' AND slot_type = 'physical' AND NOT active
@@ -67,7 +68,7 @@ SELECT pg_is_in_recovery(), system_identifier,
   CASE WHEN pg_is_in_recovery() THEN greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) ELSE pg_current_wal_flush_lsn() END - '0/0',
   (SELECT sender_host FROM pg_stat_wal_receiver WHERE status = 'streaming' AND (NOT $is_named
     OR (sender_host, sender_port::text, slot_name) = ('$BATON_PRIMARY_HOST', '$BATON_PRIMARY_PORT', 'baton_' || translate('$BATON_REGION', '-', '_'))
-      AND conninfo ~ ('application_name=' || slot_name || '( |\$)'))), :'commits', :'awaits',
+      AND conninfo ~ ('application_name=''?' || slot_name || '\M'))), :'commits', :'awaits',
   CASE WHEN NOT pg_is_in_recovery() THEN coalesce((SELECT id FROM txid_snapshot_xmax(txid_current_snapshot()) next,
     generate_series(next - 1, greatest(next - 100, 3), -1) id WHERE txid_status(id) = 'committed' LIMIT 1), 0) END
   FROM pg_control_system()"

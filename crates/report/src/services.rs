@@ -1,6 +1,6 @@
 //! The words in which commands and pages describe services. All judgements come from `health`.
 
-use baton_client::view::{Health, Service, ServiceState};
+use baton_client::view::{Health, ReadinessProblem, Service, ServiceState};
 
 /// A headline names this many services, and counts more.
 const MAX_NAMED: usize = 3;
@@ -21,6 +21,16 @@ fn rank(service: &Service) -> usize {
 /// Whether clients may get no answer.
 pub fn may_be_down(service: &Service) -> bool {
     rank(service) <= 1
+}
+
+/// Whether Baton works on its trouble, or waits before it does, and needs nobody for that.
+pub fn is_handled(service: &Service) -> bool {
+    !service.needs_person && (may_be_down(service) || !service.work.is_empty())
+}
+
+/// The command that helps with a problem, for a view that shows the whole service already.
+pub fn remedy<'a>(service: &Service, problem: &'a ReadinessProblem) -> Option<&'a str> {
+    (problem.next != format!("baton service show {}", service.name)).then_some(&problem.next)
 }
 
 /// Puts the services that need a person first, and then the worst.

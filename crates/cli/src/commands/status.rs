@@ -27,13 +27,15 @@ pub(crate) async fn run(StatusArgs { strict, query }: StatusArgs) -> Result<Exit
     let is_stale = cluster.leader.is_none();
     let mut asking = Search::default();
     (asking.filter.limit, asking.needs_person, asking.or_question) = (MAX_ASKING_RUNS, true, true);
-    let (services, runs, moves) = tokio::join!(
+    let (services, runs, moves, regions) = tokio::join!(
         client.list_services(is_stale),
         client.find_runs(&asking, is_stale),
-        client.list_moves(Vec::new(), is_stale)
+        client.list_moves(Vec::new(), is_stale),
+        client.list_regions(is_stale)
     );
     // A coordinator of an older release has no moves.
-    let summary = Summary::new(cluster, services?.services, runs?.runs, &moves.unwrap_or_default());
+    let summary =
+        Summary::new(cluster, services?.services, runs?.runs, &moves.unwrap_or_default(), &regions?.regions);
     output::print(&summary, query.output)?;
     let is_well =
         !summary.services.is_empty() && summary.services.iter().all(|one| one.health() == Health::Serving);

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use baton_client::view::{Health, Service, ServiceDetails, ServiceLimits, ServiceList};
-use baton_report::services::describe_side;
+use baton_report::services::{describe_side, remedy};
 use baton_report::{format_availability, format_receipt};
 use owo_colors::Style;
 use serde::Serialize;
@@ -88,10 +88,9 @@ impl Data for ServiceDetails {
         for problem in service.if_lost.values().flat_map(|recovery| &recovery.problems) {
             problems.extend((!problems.contains(&problem)).then_some(problem));
         }
-        let this_command = format!("baton service show {}", service.name);
-        let problems = problems.into_iter().map(|problem| match problem.next == this_command {
-            true => statement("", problem, false),
-            false => finding("", problem, false),
+        let problems = problems.into_iter().map(|problem| match remedy(service, problem) {
+            None => statement("", problem, false),
+            Some(_) => finding("", problem, false),
         });
         join_paragraphs([
             head,
@@ -124,9 +123,8 @@ pub(super) fn render_list(services: &[Service]) -> String {
     };
     Table::of(services)
         .column("SERVICE", |service| &service.name)
-        .styled("HEALTH", |service| Cell::new(format_health(service), health_style(service.health())))
+        .styled("HEALTH", |service| Cell::new(&service.health, health_style(service.health())))
         .column("SIDES", sides)
-        .column("CHANGED BY", |service| or_dash(service.changed_by.as_ref()))
         .text()
 }
 

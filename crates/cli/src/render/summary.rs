@@ -2,8 +2,10 @@
 
 use std::fmt::Write as _;
 
-use baton_client::view::{ClusterStatus, Health, MoveList, MoveStatus, RunSummary, Service};
-use baton_report::services::{headline, may_be_down, sort};
+use baton_client::view::{
+    AgentStatus, ClusterStatus, Health, MoveList, MoveStatus, Region, RunSummary, Service, Time,
+};
+use baton_report::services::{headline, is_handled, may_be_down, sort};
 use owo_colors::OwoColorize;
 use serde::Serialize;
 
@@ -28,6 +30,8 @@ pub(crate) struct Summary {
     /// A lost region and the services that wait for one command to leave it.
     #[serde(skip)]
     stranded: Option<(String, Vec<String>)>,
+    #[serde(skip)]
+    silent_since: Option<Time>,
 }
 
 impl Summary {
@@ -36,6 +40,7 @@ impl Summary {
         mut services: Vec<Service>,
         mut runs: Vec<RunSummary>,
         moves: &MoveList,
+        regions: &[Region],
     ) -> Summary {
         sort(&mut services);
         let waiting_in = |region: &String| {
@@ -48,6 +53,9 @@ impl Summary {
             (is_asked && names.len() > 1).then(|| (region.clone(), names))
         };
         let stranded = moves.lost_regions.iter().find_map(waiting_in);
+        let silent_since = stranded
+            .as_ref()
+            .and_then(|(name, _)| regions.iter().find(|one| one.region == *name)?.silent_since);
         runs.retain(|run| run.ended_at.is_none() && !moves.offers.contains(&run.run));
         let asking = services.iter().filter(|one| one.needs_person).find_map(|one| one.problems.first());
         let (headline, next) = match cluster.leader {
@@ -64,15 +72,21 @@ impl Summary {
                     .or_else(|| Some(format!("baton run show {}", runs.first()?.run))),
             ),
         };
-        Summary { headline, next, services, runs, cluster, stranded }
+        Summary { headline, next, services, runs, cluster, stranded, silent_since }
     }
 
     fn render_services(&self) -> String {
         let is_stranded = |name: &String| self.stranded.iter().any(|(_, names)| names.contains(name));
-        let troubled = self.services.iter().filter(|one| !one.problems.is_empty() && !is_stranded(&one.name));
+        // Lesser problems would hide an outage. The table still shows their services.
+        let is_urgent = |one: &Service| one.needs_person || may_be_down(one);
+        let has_urgent = self.services.iter().any(is_urgent);
+        let troubled = self.services.iter().filter(|one| {
+            !one.problems.is_empty() && is_urgent(one) == has_urgent && !is_stranded(&one.name)
+        });
         let mut texts = Vec::from_iter(self.stranded.iter().map(|(region, names)| {
             let (count, next) = (names.len(), self.next.as_deref().unwrap_or_default());
-            format!("{region} does not answer, and {count} services could leave it\n  next: {next}\n")
+            let since = self.silent_since.map(|since| format!("  since: {since}\n")).unwrap_or_default();
+            format!("{region} does not answer, and {count} services could leave it\n{since}  next: {next}\n")
         }));
         texts.extend(troubled.take(MAX_DESCRIBED).map(render_service));
         texts.join("\n")
@@ -109,8 +123,7 @@ impl Summary {
     fn render_cluster(&self) -> String {
         let ClusterStatus { members, agents, warnings, .. } = &self.cluster;
         let reachable = members.iter().filter(|member| member.reachable).count();
-        let live =
-            agents.iter().filter(|agent| agent.status() == baton_client::view::AgentStatus::Live).count();
+        let live = agents.iter().filter(|agent| agent.status() == AgentStatus::Live).count();
         let counts = format!(
             "{reachable} of {} coordinators and {live} of {} agents answer\n",
             members.len(),
@@ -135,8 +148,7 @@ fn render_service(service: &Service) -> String {
     for work in &service.work {
         let _ = writeln!(text, "  now: {} {}", work.run, work.purpose);
     }
-    let is_handled = !service.needs_person && (may_be_down(service) || !service.work.is_empty());
-    let _ = match is_handled {
+    let _ = match is_handled(service) {
         true => writeln!(text, "  no person is needed yet"),
         false => writeln!(text, "  next: {}", printable(&problem.next)),
     };

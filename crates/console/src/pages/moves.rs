@@ -6,6 +6,7 @@ use baton_client::view::{Move, MoveList, MoveQuestion, MoveStatus, RegionList, R
 use maud::{Markup, html};
 
 use super::form::{Form, FormOptions, Offer};
+use super::page_clock::time;
 use super::services::service_link;
 use super::table::Column::{Short, Text};
 use super::table::table;
@@ -84,10 +85,8 @@ impl Card<'_> {
     fn render(&self, regions: &RegionList, forms: &FormOptions) -> Markup {
         let (moves, id) = (&self.list.moves, format!("moves-{}", self.region.unwrap_or_default()));
         let done = moves.iter().filter(|one| one.is_done()).count();
-        let is_declared = regions
-            .regions
-            .iter()
-            .any(|one| Some(&*one.region) == self.region && one.status() == RegionStatus::Lost);
+        let state = regions.regions.iter().find(|one| Some(&*one.region) == self.region);
+        let is_declared = state.is_some_and(|one| one.status() == RegionStatus::Lost);
         let services = format::count(moves.len(), "service");
         let title = match self.region {
             Some(region) => format!(
@@ -108,6 +107,7 @@ impl Card<'_> {
         html! {
             section class={ "moves " (if asks { "question" } else { "card" }) } id=(id) {
                 h2 { @if asks { (glyph("asks")) } span { (title) } }
+                @if let Some(since) = state.and_then(|one| one.silent_since) { p { "No answer since " (time(Some(since))) } }
                 @if self.region.is_some() { progress max=(moves.len()) value=(done) aria-label="Services moved" {} }
                 p class="counts" { @for (status, count) in counts { (badge(status, &format!("{count} "))) " " } }
                 @let region = self.region.filter(|_| done < moves.len());
@@ -143,7 +143,7 @@ fn render_lost_form(region: &str, forms: &FormOptions) -> Markup {
     );
     let offers = vec![Offer::new("lost", "Confirm that it is off", &effect)];
     let form = Form { hidden: vec![("region", region)], ..Form::new(format!("lost-{region}"), "/", offers) };
-    html! { @if forms.rights.has_role("operator", ALL_PLANS) { (form.render_collapsed(forms, html! { "All machines in " (region) " are off…" })) } }
+    html! { @if forms.rights.has_role("operator", ALL_PLANS) { (form.render_collapsed(forms, html! { "If you know that all machines in " (region) " are off…" })) } }
 }
 
 fn render_question(group: &[(&Move, &MoveQuestion)], forms: &FormOptions) -> Markup {

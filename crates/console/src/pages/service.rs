@@ -6,12 +6,12 @@ mod sides;
 
 use baton_client::view::{Service, ServiceDetails};
 use baton_client::{Client, Error};
-use baton_report::services::headline;
+use baton_report::services::{headline, remedy};
 use futures::future::join_all;
 use maud::html;
 
 use super::form::FormOptions;
-use super::layout::{Card, render_headline, stale_warning};
+use super::layout::{Card, render_headline, render_risk, stale_warning};
 use super::page_clock::{PageClock, system_time_ms};
 use super::readiness::{plan_row, render_problems};
 use super::services::{render_state, service_link};
@@ -93,18 +93,19 @@ impl Data {
 
     fn render_trouble(&self, clock: PageClock) -> Part {
         let service = &self.details.service;
-        // The remedy of some problems is to look at this page.
-        let own_command = format!("baton service show {}", service.name);
-        let further = service.problems.iter().enumerate().map(|(at, problem)| {
-            let has_command = problem.next != own_command && (at > 0 || !service.needs_person && !baton_report::services::may_be_down(service));
-            html! { @if at > 0 { p { (prose(&problem.what)) } } @if has_command { p { code { (problem.next) } } } }
+        let further = service.problems.iter().skip(1).map(|problem| {
+            render_risk(
+                "you",
+                prose(&problem.what),
+                html! { @if let Some(next) = remedy(service, problem) { "Next: " code { (next) } } },
+            )
         });
         let card = html! {
             div id="trouble" {
                 @if !service.problems.is_empty() || !service.work.is_empty() {
                     section class=(if service.needs_person { "question" } else { "card" }) {
                         (render_state(service, clock))
-                        @for problem in further { (problem) }
+                        ul class="risks" { @for problem in further { (problem) } }
                     }
                 }
             }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use baton_client::view::{Health, PlanReadiness, RegionList, RegionStatus, Service};
-use baton_report::services::{Duty, describe_side, may_be_down};
+use baton_report::services::{Duty, describe_side, is_handled, may_be_down, remedy};
 use maud::{Markup, html};
 
 use super::layout::Card;
@@ -55,8 +55,8 @@ pub(super) fn render_state(service: &Service, clock: PageClock) -> Markup {
         dl class="pairs" {
             @if let Some(since) = service.down_since { dt { "Down since" } dd { (time(Some(since))) ", for " (clock.since(since)) } }
             @for work in &service.work { dt { "Now" } dd { a href=(address::run(&work.run)) { (work.run) } " " (work.purpose) } }
-            @if let Some(problem) = service.problems.first().filter(|_| service.needs_person) { dt { "Next" } dd { code { (problem.next) } } }
-            @else if may_be_down(service) { dt { "Next" } dd { "No person is needed yet." } }
+            @if is_handled(service) { dt { "Next" } dd { "No person is needed yet." } }
+            @else if let Some(next) = service.problems.first().and_then(|problem| remedy(service, problem)) { dt { "Next" } dd { code { (next) } } }
         }
     }
 }

@@ -15,6 +15,7 @@ use crate::text::prose;
 const CELLS: i64 = 60;
 /// A cell is a minute, an hour or half a day. The strip takes the shortest that covers the watched time.
 const CELL_MS: [i64; 3] = [60_000, 3_600_000, 43_200_000];
+const MAX_RUNS: usize = 5;
 const MAX_OPEN_OUTAGES: usize = 5;
 
 pub(super) fn render(service: &Service) -> Part {
@@ -67,7 +68,7 @@ fn render_outage(outage: &Outage) -> Markup {
     html! {
         li {
             p { b { (date_time(Some(outage.began_at))) ", " (duration(outage.lasted_ms)) @if outage.ended_at.is_none() { " so far" } } ": " (prose(&outage.cause)) }
-            p { (format::sentence(&format_receipt(outage))) @for run in &outage.runs { " " a href=(address::run(run)) { (run) } } }
+            p { (format::sentence(&format_receipt(outage))) @for run in &outage.runs[outage.runs.len().saturating_sub(MAX_RUNS)..] { " " a href=(address::run(run)) { (run) } } }
             (render_plot(outage))
         }
     }

@@ -1,6 +1,6 @@
 //! Draws the sides of a service, who follows whom, the lease and the canaries.
 
-use baton_client::view::{Service, ServiceSide};
+use baton_client::view::{Service, ServiceLease, ServiceSide};
 use baton_report::services::{Duty, describe_side};
 use maud::{Markup, html};
 
@@ -32,7 +32,7 @@ pub(super) fn render(service: &Service) -> Part {
 fn render_link(side: &ServiceSide) -> Markup {
     html! {
         p.arrow.broken[!side.follows] {
-            @if side.follows { "follows" } @else if side.open.is_some() { "does not follow" } @else { "has no data" }
+            @if side.follows { "follows" } @else if side.open.is_some() { "does not follow" } @else { "stands by" }
         }
     }
 }
@@ -47,7 +47,7 @@ fn render_side(service: &Service, region: &str) -> Markup {
             dl class="pairs" {
                 @if let Some(side) = side { (render_facts(side)) }
                 @if let Some(reason) = service.reasons.get(region) { dt { "Reason" } dd { (prose(reason)) } }
-                @if let Some(lease) = describe_lease(service, region) { dt { "Lease" } dd { (lease) } }
+                @if let Some(lease) = &service.lease { (render_lease(lease, region)) }
                 @if !canaries.is_empty() {
                     dt { "Canary" }
                     dd { @for result in canaries { p { @match &result.failure {
@@ -73,16 +73,13 @@ fn render_facts(side: &ServiceSide) -> Markup {
     }
 }
 
-fn describe_lease(service: &Service, region: &str) -> Option<String> {
-    let lease = service.lease.as_ref()?;
-    let keeper = match lease.keepers.get(region)?.as_str() {
-        "open" => "the keeper lets clients in",
-        "closed" => "the keeper refuses clients",
-        _ => "the keeper is not heard",
-    };
-    Some(match lease.lasts_ms {
-        _ if lease.holder.as_deref() != Some(region) => keeper.to_owned(),
-        Some(ms) => format!("here, for {} at a time; {keeper}", duration(ms)),
-        None => format!("here, and it cannot run out; {keeper}"),
-    })
+fn render_lease(lease: &ServiceLease, region: &str) -> Markup {
+    html! {
+        @if lease.holder.as_deref() == Some(region) {
+            dt { "Lease" }
+            dd { @match lease.lasts_ms { Some(ms) => { "renewed for " (duration(ms)) " at a time" }, None => "cannot run out" } }
+        }
+        dt { "Keeper" }
+        dd { @match lease.keepers.get(region).map(String::as_str) { Some("open") => "lets clients in", Some("closed") => "refuses clients", _ => "is not heard" } }
+    }
 }
