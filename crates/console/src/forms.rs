@@ -161,7 +161,7 @@ pub(crate) async fn decide_moves(State(app): AppState, Form(fields): Form<Fields
     respond(&app, (PageId::Home, None), fields, result).await
 }
 
-/// Moves, pauses or resumes a service, or accepts the loss of a move.
+/// Carries out a decision about a service, if that still offers it.
 pub(crate) async fn steer_service(
     State(app): AppState,
     Path(name): Path<String>,
@@ -181,9 +181,16 @@ pub(crate) async fn steer_service(
         let at = |revision: u64| format!("{}?at={revision}", address::service(&name));
         let mut options = MoveOptions::default();
         options.services.push(name.clone());
+        let reason = field(&fields, "reason");
         match decision {
-            Decision::Pause => return Ok(at(client.pause_service(&name, "", &origin).await?.revision)),
-            Decision::Resume => return Ok(at(client.resume_service(&name, "", &origin).await?.revision)),
+            Decision::Pause => return Ok(at(client.pause_service(&name, reason, &origin).await?.revision)),
+            Decision::Resume => return Ok(at(client.resume_service(&name, reason, &origin).await?.revision)),
+            Decision::DeclareOff(region) => {
+                return Ok(at(client.set_service(&name, &region, false, reason, &origin).await?.revision));
+            }
+            Decision::Discard(region) => {
+                return Ok(at(client.discard_commits(&name, &region, reason, &origin).await?.revision));
+            }
             Decision::Enter(region) => options.to = Some(region),
             Decision::Leave(region) => options.from = Some(region),
             Decision::AcceptLoss(region) => (options.to, options.accept_loss) = (Some(region), true),

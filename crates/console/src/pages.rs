@@ -110,7 +110,8 @@ impl PageData {
                 Self::Home(home::Data::fetch(client, before).await?.into())
             }
             PageId::Service(name) => {
-                Self::Service(service::Data::fetch(client, name, before.is_none()).await?.into())
+                let before = if let Some(Self::Service(before)) = before { Some(&**before) } else { None };
+                Self::Service(service::Data::fetch(client, name, before).await?.into())
             }
             PageId::Runs(query) => Self::Runs(runs::Data::fetch(client, query).await?.into()),
             PageId::Run(id) => Self::Run(run::Data::new(client.get_run(id, false).await?.into(), &[])),

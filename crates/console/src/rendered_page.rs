@@ -15,7 +15,7 @@ pub(crate) fn rows_slot() -> Markup {
 /// An element with an id, and the rows in it.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Part {
-    id: &'static str,
+    pub(crate) id: &'static str,
     /// The element, with a [`rows_slot`] if it has rows.
     element: String,
     /// The id and the markup of each row.
@@ -31,6 +31,11 @@ impl Part {
 
     pub(crate) fn with_rows(self, rows: Vec<(String, String)>) -> Part {
         Part { rows: rows.into_iter().map(|(id, row)| (id, replace_controls(row))).collect(), ..self }
+    }
+
+    /// Leaves only the place for a later update.
+    pub(crate) fn clear(&mut self) {
+        *self = Part::new(self.id, html! { div id=(self.id) hidden {} });
     }
 
     pub(crate) fn newest_first(self) -> Part {

@@ -200,10 +200,12 @@ impl<'a> Facts<'a> {
         let running = self.service.record.tasks.values().find(|task| task.job == job && task.side == region);
         let mut next_ms = running.map_or(self.now_ms, |task| task.began_ms);
         let own = self.ended().iter().rev().filter(|one| one.task.job == job && one.task.side == region);
-        own.take_while(|one| {
-            std::mem::replace(&mut next_ms, one.task.began_ms) <= one.ended_ms + STREAK_GAP_MS
-        })
-        .collect()
+        // A new primary is a new reason to follow.
+        own.take_while(|one| job != Job::Follow || one.task.from == self.writer)
+            .take_while(|one| {
+                std::mem::replace(&mut next_ms, one.task.began_ms) <= one.ended_ms + STREAK_GAP_MS
+            })
+            .collect()
     }
 
     /// Whether a run may begin now. Each repetition waits twice as long, also after a success that has not lasted.
@@ -297,6 +299,15 @@ impl<'a> Facts<'a> {
         let ended = needs.filter_map(|need| record(need)).flat_map(|need| &need.ended);
         let moved_ms = ended.filter(|one| one.task.job == Job::Move).map(|one| one.ended_ms).max();
         self.outage_ms().min(self.now_ms.saturating_sub(moved_ms.unwrap_or(0)))
+    }
+
+    /// For how long no service that it needs has had an outage. Such an outage explains its errors, and calls people itself.
+    pub(crate) fn needs_served_for_ms(&self) -> u64 {
+        let needs = self.state.service(self.service.name).into_iter().flat_map(|(file, _)| &file.needs);
+        let outages = needs.filter_map(|need| self.state.service(need)?.1.clients().outages.back());
+        let lengths =
+            outages.map(|last| last.ended.map_or(0, |ended| self.now_ms.saturating_sub(ended.time_ms)));
+        lengths.min().unwrap_or(u64::MAX)
     }
 
     /// The region in which the service named by `beside` serves, if this one has a side there.

@@ -79,8 +79,12 @@ pub fn decide_by(rows: &[Row], state: &State, name: &str, now: Stamp) -> Option<
         orders.extend(report(facts, health, question.as_ref()).map(Order::Report));
     }
     let outage = state.service(name)?.1.clients().open_outage().map(|outage| outage.began_wall_ms);
-    let down_since_wall_ms = (health == Health::Down)
-        .then(|| outage.or_else(|| state.outage_wall_ms(name)).unwrap_or(now.wall_ms));
+    let down_since_wall_ms = match health {
+        Health::Down => Some(outage.or_else(|| state.outage_wall_ms(name)).unwrap_or(now.wall_ms)),
+        // A second fault can hide the service, and ends no outage.
+        Health::Unknown => outage,
+        _ => None,
+    };
     Some(Decision { health, down_since_wall_ms, problems, question, orders })
 }
 

@@ -60,9 +60,11 @@ pub(crate) fn find(facts: &Facts<'_>) -> Vec<Finding> {
         ));
     } else if let Some((operator, reason)) = &service.record.pause {
         let reason = if reason.is_empty() { String::new() } else { format!(": {reason}") };
+        let is_down = !facts.writer.is_empty() && facts.serves() == Some(false);
+        let outage = if is_down { format!(". It does not serve: {}", cause(facts)) } else { String::new() };
         all.push(finding(
             false,
-            format!("{operator} has paused {name}{reason}"),
+            format!("{operator} has paused {name}{reason}{outage}"),
             format!("baton service resume {name}"),
         ));
         all.extend(of_sides(facts, facts.others(), own_commits));
@@ -118,7 +120,7 @@ fn describe(facts: &Facts<'_>, region: &str) -> String {
         }
         Some(role) if side.failure.is_none() => format!("{region} is {}", role.word()),
         None if let (Some(last), None) = (&side.status, &side.failure) => {
-            format!("{region} was {}", last.role.word())
+            format!("{region} was {} at its last answer", last.role.word())
         }
         _ => service.describe(region, Obstacle::NoAnswer),
     }
@@ -231,7 +233,7 @@ fn delay(facts: &Facts<'_>) -> Option<Outlook> {
     Some(if let Some((run, _)) = facts.state.managed_move(service.name) {
         Outlook { needs_person: Some(is_too_long), ..outlook(format!("{run} moves it"), show(facts)) }
     } else if facts.state.automations.off().is_some() {
-        outlook("Automation is off".to_owned(), "baton automation on --reason \"…\"")
+        outlook("Automation is off".to_owned(), "baton automation on")
     } else if facts.ports(writer) == Ports::Serving && !service.has_agent(writer) {
         outlook(None, service.remedy(writer, Obstacle::NoAgent))
     } else if service.record.is_promoting() && facts.answers(writer) && !is_too_long {
@@ -300,10 +302,23 @@ fn takeover(facts: &Facts<'_>) -> Outlook {
                 }
                 obstacle => obstacle.unwrap_or(Obstacle::Loss(service.loss_ms(best))),
             };
-            let text = format!("Baton does not fail over, because {}", service.describe(best, obstacle));
+            let fence = match (obstacle, service.unfenced(best)) {
+                (Obstacle::Loss(_) | Obstacle::NoFence, Some(other)) => {
+                    format!(". If the host in {other} is off, record that")
+                }
+                _ => String::new(),
+            };
+            let text =
+                format!("Baton does not fail over, because {}{fence}", service.describe(best, obstacle));
             outlook(text, service.remedy(best, obstacle))
         }
-        (None, _) => outlook(None, show(facts)),
+        (None, _) => match service.file.beside.as_ref().filter(|_| facts.missing_need().is_some()) {
+            Some(other) => outlook(
+                format!("It runs beside {other}, and waits for that"),
+                format!("baton service show {other}"),
+            ),
+            None => outlook(None, show(facts)),
+        },
     }
 }
 
@@ -400,11 +415,7 @@ fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Finding> {
 pub(crate) fn unattended(facts: &Facts<'_>) -> Vec<Finding> {
     let name = facts.service.name;
     let off = facts.state.automations.off().map(|_| {
-        finding(
-            false,
-            format!("automation is off, so Baton would not recover {name}"),
-            "baton automation on --reason \"…\"",
-        )
+        finding(false, format!("automation is off, so Baton would not recover {name}"), "baton automation on")
     });
     let missing =
         facts.state.missing_parts(name).into_iter().map(|problem| finding(false, problem.what, problem.next));

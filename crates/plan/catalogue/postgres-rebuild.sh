@@ -300,7 +300,7 @@ stop_and_save() {
   as touch "$data/standby.signal"
   hold_log; shut_down 3000; release_log
   # The archiver gets a moment, unless commits wait for this server.
-  for _ in $(seq "$(ask "SELECT CASE current_setting('synchronous_standby_names') WHEN '' THEN 80 ELSE 5 END")"); do server_runs || break; sleep 0.1; done
+  for _ in $(seq "$(ask "SELECT CASE current_setting('synchronous_standby_names') WHEN '' THEN 80 ELSE 5 END" || echo 5)"); do server_runs || break; sleep 0.1; done
   abort_server
   compare_histories
   if [ -n "$first" ] && primary_has_log "$first"; then how=follow; else how=rewind; fi

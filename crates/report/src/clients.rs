@@ -23,7 +23,7 @@ pub fn format_receipt(outage: &Outage) -> String {
     }
     parts.extend(writes.map(|(missing, all)| format!("{missing} of {all} acknowledged writes are missing")));
     parts.extend(outage.has_promoted.then(|| match outage.announced_loss_ms {
-        Some(0) => "no loss was announced".to_owned(),
+        Some(0) => "Baton announced that nothing is lost".to_owned(),
         Some(ms) => format!("at most {} were announced", span(ms)),
         None => "an unknown loss was announced".to_owned(),
     }));

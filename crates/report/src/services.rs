@@ -1,5 +1,7 @@
 //! The words in which commands and pages describe services. All judgements come from `health`.
 
+use std::collections::BTreeSet;
+
 use baton_client::view::{Health, ReadinessProblem, Service, ServiceState};
 
 /// A headline names this many services, and counts more.
@@ -23,9 +25,10 @@ pub fn may_be_down(service: &Service) -> bool {
     rank(service) <= 1
 }
 
-/// Whether Baton works on its trouble, or waits before it does, and needs nobody for that.
+/// Whether a person should wait: Baton works on its trouble, or no command would help yet.
 pub fn is_handled(service: &Service) -> bool {
-    !service.needs_person && (may_be_down(service) || !service.work.is_empty())
+    let has_remedy = service.problems.first().and_then(|problem| remedy(service, problem)).is_some();
+    !service.needs_person && (!service.work.is_empty() || may_be_down(service) && !has_remedy)
 }
 
 /// The command that helps with a problem, for a view that shows the whole service already.
@@ -33,9 +36,20 @@ pub fn remedy<'a>(service: &Service, problem: &'a ReadinessProblem) -> Option<&'
     (problem.next != format!("baton service show {}", service.name)).then_some(&problem.next)
 }
 
-/// Puts the services that need a person first, and then the worst.
+/// Puts the worst services first. Of those that are down, a cause comes before the services that need it.
 pub fn sort(services: &mut [Service]) {
-    services.sort_by_key(|service| (!service.needs_person, rank(service)));
+    let down =
+        BTreeSet::from_iter(services.iter().filter(|one| may_be_down(one)).map(|one| one.name.clone()));
+    services.sort_by_cached_key(|service| {
+        let is_down = may_be_down(service);
+        let waits = is_down && service.needs.iter().any(|need| down.contains(need));
+        (!is_down, waits, !service.needs_person, rank(service))
+    });
+}
+
+/// Whether a view should explain it, and not only list it.
+pub fn is_urgent(service: &Service) -> bool {
+    service.needs_person || may_be_down(service)
 }
 
 /// The worst health and the services that have it, as in `shop is down, and needs a person`. `None` without services.
@@ -60,7 +74,7 @@ pub fn headline(services: &[Service]) -> Option<String> {
         [_] if asking == named => format!("{state}, and needs a person"),
         _ if asking == named => format!("{state}, and need a person"),
         [only] => format!("{state}, and {} needs a person", only.name),
-        _ => format!("{state}, and {} need a person", asking.len()),
+        _ => format!("{state}; {} services need a person", asking.len()),
     })
 }
 
@@ -99,6 +113,9 @@ pub fn describe_side(service: &Service, region: &str) -> Option<(Duty, String)> 
         Some(share) => (Duty::Serves, format!("{share} % of its share")),
         None if side.primary && service.health() == Health::Down => (Duty::Fails, "primary, down".to_owned()),
         None if side.primary && may_be_down(service) => (Duty::Fails, "primary, unknown".to_owned()),
+        None if side.primary && matches!(role, "stopped" | "starting" | "standby") => {
+            (Duty::Fails, format!("primary, {role}"))
+        }
         None if side.primary => (Duty::Serves, "primary".to_owned()),
         None if side.follows => (Duty::StandsBy, "copy".to_owned()),
         None if role == "standby" && may_be_down(service) => (Duty::StandsBy, "copy".to_owned()),
@@ -133,7 +150,7 @@ mod tests {
             ("degraded down!", "b is down, and needs a person"),
             ("degraded! down", "b is down, and a needs a person"),
             ("down! down! serving", "a and b are down, and need a person"),
-            ("down! down! down down unknown", "4 of 5 services are down, and 2 need a person"),
+            ("down! down! down down unknown", "4 of 5 services are down; 2 services need a person"),
             ("serving a-later-word", "b may be down"),
         ] {
             assert_eq!(headline_of(healths), expected);

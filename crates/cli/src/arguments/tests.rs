@@ -181,3 +181,40 @@ fn what_people_are_told_to_type_can_be_pasted() {
         assert!(parsed.is_ok(), "{command}: {}", parsed.unwrap_err());
     }
 }
+
+/// The commands in the messages of a folder of sources.
+fn suggested_commands(folder: &std::path::Path, into: &mut BTreeSet<String>) {
+    for path in std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()) {
+        if path.is_dir() {
+            suggested_commands(&path, into);
+        } else if path.extension().is_some_and(|extension| extension == "rs") {
+            let text = std::fs::read_to_string(&path).unwrap();
+            let code = text.lines().filter(|line| !line.trim_start().starts_with("//"));
+            let quoted = code.flat_map(|line| line.split(['"', '`']).skip(1));
+            into.extend(quoted.filter_map(|piece| piece.strip_prefix("baton ")).map(str::to_owned));
+        }
+    }
+}
+
+#[test]
+fn the_commands_and_flags_that_the_cluster_suggests_exist() {
+    let mut all = BTreeSet::new();
+    for name in ["engine", "pilot", "node", "console"] {
+        suggested_commands(format!("{}/../{name}/src", env!("CARGO_MANIFEST_DIR")).as_ref(), &mut all);
+    }
+    assert!(all.len() > 50, "{all:?}");
+    let baton = Arguments::command();
+    let is_wrong = |line: &&String| {
+        let (mut command, mut words) = (&baton, line.split_whitespace().peekable());
+        while let Some(below) = words.peek().and_then(|word| command.find_subcommand(word)) {
+            command = below;
+            words.next();
+        }
+        if command.is_subcommand_required_set() {
+            return words.next().is_some_and(|word| !word.starts_with('{'));
+        }
+        let mut flags = words.filter_map(|word| word.strip_prefix("--")?.split(['{', '=']).next());
+        flags.any(|flag| !flag.is_empty() && command.get_arguments().all(|one| one.get_long() != Some(flag)))
+    };
+    assert_eq!(Vec::from_iter(all.iter().filter(is_wrong)), Vec::<&String>::new());
+}

@@ -96,7 +96,7 @@ impl Data for ServiceDetails {
             head,
             problems.collect(),
             render_sides(service),
-            render_regions(service),
+            if service.sides.is_empty() { render_regions(service) } else { String::new() },
             render_outages(service),
             source.collect(),
         ])

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use baton_client::view::{
     AgentStatus, ClusterStatus, Health, MoveList, MoveStatus, Region, RunSummary, Service, Time,
 };
-use baton_report::services::{headline, is_handled, may_be_down, sort};
+use baton_report::services::{headline, is_handled, is_urgent, may_be_down, sort};
 use owo_colors::OwoColorize;
 use serde::Serialize;
 
@@ -14,7 +14,7 @@ use super::{printable, span};
 use crate::output::Data;
 
 /// More services and runs are only counted, so that the first screen has the headline and the action.
-const MAX_DESCRIBED: usize = 3;
+const MAX_DESCRIBED: usize = 5;
 const MAX_ROWS: usize = 12;
 
 /// The services, the worst first, and all that waits for a person.
@@ -78,7 +78,6 @@ impl Summary {
     fn render_services(&self) -> String {
         let is_stranded = |name: &String| self.stranded.iter().any(|(_, names)| names.contains(name));
         // Lesser problems would hide an outage. The table still shows their services.
-        let is_urgent = |one: &Service| one.needs_person || may_be_down(one);
         let has_urgent = self.services.iter().any(is_urgent);
         let troubled = self.services.iter().filter(|one| {
             !one.problems.is_empty() && is_urgent(one) == has_urgent && !is_stranded(&one.name)
@@ -88,7 +87,10 @@ impl Summary {
             let since = self.silent_since.map(|since| format!("  since: {since}\n")).unwrap_or_default();
             format!("{region} does not answer, and {count} services could leave it\n{since}  next: {next}\n")
         }));
-        texts.extend(troubled.take(MAX_DESCRIBED).map(render_service));
+        texts.extend(troubled.clone().take(MAX_DESCRIBED).map(render_service));
+        if let more @ 1.. = troubled.count().saturating_sub(MAX_DESCRIBED) {
+            texts.push(format!("and {more} more; `baton service list` has the problems of all\n"));
+        }
         texts.join("\n")
     }
 
@@ -149,7 +151,7 @@ fn render_service(service: &Service) -> String {
         let _ = writeln!(text, "  now: {} {}", work.run, work.purpose);
     }
     let _ = match is_handled(service) {
-        true => writeln!(text, "  no person is needed yet"),
+        true => writeln!(text, "  next: wait; Baton calls a person if this lasts"),
         false => writeln!(text, "  next: {}", printable(&problem.next)),
     };
     text

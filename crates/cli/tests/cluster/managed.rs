@@ -195,7 +195,7 @@ fn its_page_shows_an_outage_and_moves_and_pauses_it() {
     cluster.write("broken-east", "");
     std::fs::remove_file(cluster.path("server-east")).expect("the server ends");
     browser.wait_until("document.title.startsWith('web is down, and needs a person')");
-    browser.click("#troubles a", "Decide");
+    browser.click("#troubles .links a", "Open");
     let decide = |browser: &mut Chromium, label: &str, title: &str| {
         browser
             .wait_until(&format!("document.querySelector('#service-form')?.textContent.includes({label:?})"));
@@ -211,7 +211,7 @@ fn its_page_shows_an_outage_and_moves_and_pauses_it() {
     };
     decide(&mut browser, "Move to west", "web is serving");
     wait_until_it_runs_only_in(&cluster, "west");
-    browser.wait_until("document.querySelector('#outages .plot') && document.querySelector('.strip .bad')");
+    browser.wait_until("['#outages .plot', '.strip .bad'].every(one => document.querySelector(one))");
     decide(&mut browser, "Pause", "web is paused");
     let late = post(&console, "/services/web", "form=service-form&choice=to:east&operator=ana");
     assert!(late.status == 422 && late.text.contains("no longer offers"), "{}", late.text);

@@ -39,7 +39,7 @@ pub struct Service {
     /// How it is, as its clients would say.
     #[schemars(with = "Health")]
     pub health: String,
-    /// When its outage began, while it is down.
+    /// When its outage began, until it is known to serve again.
     pub down_since: Option<Time>,
     /// Whether it waits for a person. Its first problem then names the command that continues.
     pub needs_person: bool,
@@ -128,6 +128,10 @@ pub struct ServiceSide {
     pub obstacle: Option<String>,
     /// False if it has `failover: never`.
     pub may_take_over: bool,
+    /// A side that a person must declare off before this one can take over.
+    pub unfenced: Option<String>,
+    /// Whether it has commits that the primary lacks, and that only a person may discard.
+    pub has_own_commits: bool,
 }
 
 /// A run that works on a service.

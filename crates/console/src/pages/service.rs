@@ -31,18 +31,28 @@ pub(crate) struct Data {
     /// When it was read, if no leader has answered since.
     stale_since_ms: Option<i64>,
     fetched_ms: i64,
+    is_deleted: bool,
 }
 
 impl Data {
-    pub(super) async fn fetch(client: &Client, name: &str, is_first: bool) -> Result<Data, Error> {
-        let (details, is_stale) = match client.get_service(name, false).await {
-            Err(Error::NoQuorum(_)) if is_first => (client.get_service(name, true).await?, true),
-            answer => (answer?, false),
+    pub(super) async fn fetch(client: &Client, name: &str, before: Option<&Data>) -> Result<Data, Error> {
+        let (details, is_stale) = match (client.get_service(name, false).await, before) {
+            (Err(Error::NoQuorum(_)), None) => (client.get_service(name, true).await?, true),
+            (Err(Error::NotFound(_)), Some(before)) => {
+                return Ok(Data { is_deleted: true, ..before.clone() });
+            }
+            (answer, _) => (answer?, false),
         };
         let needs = details.service.needs.iter().take(MAX_NEEDS).map(|need| client.get_service(need, true));
         let needs = join_all(needs).await.into_iter().flatten().map(|need| need.service).collect();
         let fetched_ms = system_time_ms();
-        Ok(Data { details, needs, stale_since_ms: is_stale.then_some(fetched_ms), fetched_ms })
+        Ok(Data {
+            details,
+            needs,
+            stale_since_ms: is_stale.then_some(fetched_ms),
+            fetched_ms,
+            is_deleted: false,
+        })
     }
 
     pub(super) fn into_stale(self) -> Data {
@@ -56,6 +66,7 @@ impl Data {
     pub(super) fn render(&self, clock: PageClock, forms: &FormOptions) -> RenderedPage {
         let service = &self.details.service;
         let (title, badge) = match self.stale_since_ms {
+            _ if self.is_deleted => (format!("{} has been deleted", service.name), None),
             Some(_) => (format!("Baton cannot tell how {} is", service.name), None),
             None => {
                 (headline(std::slice::from_ref(service)).unwrap_or_default(), Some(health_badge(service)))
@@ -66,7 +77,7 @@ impl Data {
             &[service.description.as_deref(), owner.as_deref()].map(Option::unwrap_or_default),
         );
         let lead = html! { section class="lead" id="lead" { (render_headline(&title, badge)) @if !about.is_empty() { p { (about) } } } };
-        let parts = vec![
+        let mut parts = vec![
             stale_warning(self.stale_since_ms),
             Part::new("lead", lead),
             self.render_trouble(clock),
@@ -79,6 +90,9 @@ impl Data {
                 html! { details id="source" { summary { "Show the file" } pre { (service.source) } } },
             ),
         ];
+        if self.is_deleted {
+            parts.iter_mut().filter(|part| part.id != "lead").for_each(Part::clear);
+        }
         let arrange = |parts: &[maud::Markup]| {
             let [stale, lead, trouble, sides, outages, decisions, needs, recoveries, file] = parts else {
                 return html! {};
@@ -124,6 +138,9 @@ impl Data {
 
 /// The recorded readiness for the loss of each region in which it is active.
 fn render_recoveries(service: &Service) -> Part {
+    if service.if_lost.is_empty() {
+        return Part::new("recoveries", html! { div id="recoveries" {} });
+    }
     let rows = service.if_lost.iter().map(|(region, recovery)| {
         let [_, plan, ready, time, loss] = plan_row(recovery);
         [
@@ -144,7 +161,7 @@ fn render_recoveries(service: &Service) -> Part {
     obstacles.dedup();
     let columns = [Short("Region"), Text("Plan"), Short("Ready"), Short("Would take"), Text("Would lose")];
     Card::new("recoveries", "If a region were lost").render(html! {
-        @if service.if_lost.is_empty() { p { "No region is known to serve it." } } @else { (table(columns, rows)) }
+        (table(columns, rows))
         (render_problems("you", &obstacles))
     })
 }

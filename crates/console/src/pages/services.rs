@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use baton_client::view::{Health, PlanReadiness, RegionList, RegionStatus, Service};
-use baton_report::services::{Duty, describe_side, is_handled, may_be_down, remedy};
+use baton_report::services::{Duty, describe_side, is_handled, is_urgent, remedy};
 use maud::{Markup, html};
 
 use super::layout::Card;
@@ -18,7 +18,7 @@ use crate::text::prose;
 /// With more services, those that look the same share a row.
 const MAX_SINGLE_ROWS: usize = 12;
 const MAX_NAMES_IN_ROW: usize = 3;
-const MAX_TROUBLES: usize = 3;
+const MAX_TROUBLES: usize = 4;
 
 /// Whether the loss of a region could be recovered from, worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -55,7 +55,7 @@ pub(super) fn render_state(service: &Service, clock: PageClock) -> Markup {
         dl class="pairs" {
             @if let Some(since) = service.down_since { dt { "Down since" } dd { (time(Some(since))) ", for " (clock.since(since)) } }
             @for work in &service.work { dt { "Now" } dd { a href=(address::run(&work.run)) { (work.run) } " " (work.purpose) } }
-            @if is_handled(service) { dt { "Next" } dd { "No person is needed yet." } }
+            @if is_handled(service) { dt { "Next" } dd { "Wait. Baton calls a person if this lasts." } }
             @else if let Some(next) = service.problems.first().and_then(|problem| remedy(service, problem)) { dt { "Next" } dd { code { (next) } } }
         }
     }
@@ -63,19 +63,19 @@ pub(super) fn render_state(service: &Service, clock: PageClock) -> Markup {
 
 /// A card for each service that is down or needs a person, unless the card of a lost region has its action.
 pub(super) fn render_troubles(services: &[Service], moving: &BTreeSet<&str>, clock: PageClock) -> Part {
-    let troubled =
-        services.iter().filter(|one| (one.needs_person || may_be_down(one)) && !moving.contains(&*one.name));
+    let troubled = services.iter().filter(|one| is_urgent(one) && !moving.contains(&*one.name));
     let cards = html! {
         div class="stack" id="troubles" {
-            @for service in troubled.take(MAX_TROUBLES) {
+            @for service in troubled.clone().take(MAX_TROUBLES) {
                 article class={ "brief " (if service.needs_person { "question" } else { "card" }) } {
                     div {
                         h2 { @if service.needs_person { (glyph("asks")) } span { (service.name) } }
                         (render_state(service, clock))
                     }
-                    p class="links" { a href=(address::service(&service.name)) { @if service.needs_person { "Decide…" } @else { "Open the service" } } }
+                    p class="links" { a href=(address::service(&service.name)) { "Open the service" } }
                 }
             }
+            @if let more @ 1.. = troubled.count().saturating_sub(MAX_TROUBLES) { p { a href="#services" { (format::count(more, "more service")) } " in trouble" } }
         }
     };
     Part::new("troubles", cards)
@@ -124,7 +124,7 @@ pub(super) fn render(services: Option<&[Service]>, list: &RegionList) -> Part {
             thead { tr {
                 th { "Service" } th { "Health" }
                 @for region in &regions { th class="region" { (render_region(region, services, list)) } }
-                th { "Failover" }
+                th { @if services.iter().any(|one| !one.if_lost.is_empty()) { "Readiness" } }
             } }
             tbody { @for (look, members) in rows(services, &regions) { (render_row(&look, &members, &regions)) } }
         } }
@@ -168,7 +168,7 @@ fn render_row(look: &Look, members: &[&Service], regions: &[&str]) -> Markup {
                     @if let Some((duty, word)) = side { span.pill.serves[*duty == Duty::Serves] { (duty_badge(*duty, word)) } }
                 }
             }
-            td class="short" data-label="Failover" { @if let Some(readiness) = look.readiness { (readiness.badge("")) } }
+            td class="short" data-label="Readiness" { @if let Some(readiness) = look.readiness { (readiness.badge("")) } }
         }
     }
 }

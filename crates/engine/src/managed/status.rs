@@ -157,7 +157,9 @@ impl Status {
             let lineage = get("lineage").filter(|text| text.len() <= MAX_LINEAGE_BYTES);
             status.lineage = Some(lineage.ok_or_else(|| wrong("lineage", "shorter"))?.to_owned());
         }
-        status.follows = get("follows").is_some_and(|text| !["false", "no", "none"].contains(&text));
+        status.follows = get("follows").is_some_and(|text| {
+            !["false", "no", "none", "null", "0"].contains(&text.to_lowercase().as_str())
+        });
         if let Some(word) = get("commits") {
             let known = [Commits::Synchronous, Commits::Blocked, Commits::Alone]
                 .into_iter()

@@ -144,7 +144,7 @@ impl Survey {
                 self.warnings.push(Problem::new(format!("trigger {name} is disabled"), next));
             } else if state.automations.off().is_some() {
                 let what = format!("automation is off, so trigger {name} would start nothing");
-                self.warnings.push(Problem::new(what, "baton automation on --reason readiness"));
+                self.warnings.push(Problem::new(what, "baton automation on"));
             } else if let Some(region) = region
                 && !one.state.has_fired()
                 && trigger.then.start != automation::Start::Watch

@@ -398,7 +398,7 @@ impl<'a> ManagedService<'a> {
     }
 
     /// A side that must be closed before this one serves, and cannot be: the writer, or the goal of an earlier move.
-    fn unfenced(&self, region: &str) -> Option<&'a str> {
+    pub fn unfenced(&self, region: &str) -> Option<&'a str> {
         let holder = self.lease.and_then(|lease| {
             let holder = lease.permit()?.holder;
             matches!(lease.ending(holder), Progress::Blocked(_)).then(|| lease.regions()[holder].as_str())
@@ -492,7 +492,10 @@ impl<'a> ManagedService<'a> {
                 format!("baton service move {name} --to {region} --accept-loss")
             }
             (Obstacle::Loss(_) | Obstacle::NoFence, Some(other)) => {
-                format!("baton service set {name} {other} inactive --reason \"its host is off\"")
+                format!("baton service set {name} {other} inactive --reason \"…\"")
+            }
+            (Obstacle::NoAgent, _) if self.agent(region).is_some_and(|agent| !agent.live) => {
+                format!("on the host in {region}: systemctl status baton-agent")
             }
             (Obstacle::NoAgent, _) => "baton agent list".to_owned(),
             _ => format!("baton service show {name}"),

@@ -50,7 +50,11 @@ pub(crate) fn find(facts: &Facts<'_>) -> Vec<Finding> {
     let (name, mut all) = (facts.service.name, Vec::new());
     if serves(facts) == Some(false) {
         let text = format_outage(name, true, &cause(facts));
-        all.push(finding(facts.outage_ms() >= PATIENCE_MS, text, remedy(facts)));
+        all.push(finding(
+            facts.outage_ms().min(facts.needs_served_for_ms()) >= PATIENCE_MS,
+            text,
+            remedy(facts),
+        ));
     }
     for find in [share, commands] {
         all.extend(
@@ -85,8 +89,12 @@ fn share(side: Side<'_>) -> Option<Finding> {
     let Side { facts, region, share, .. } = side;
     let name = facts.service.name;
     Some(match (share.percent?, side.symptom().filter(|_| share.is_sick)) {
-        _ if let Some(person) = &share.drained_by => {
-            finding(false, format!("{person} has drained {name} in {region}, so it stays out"), admit(side))
+        (_, symptom) if let Some(person) = &share.drained_by => {
+            let text = format!("{person} has drained {name} in {region}, so it stays out");
+            match symptom {
+                Some(symptom) => finding(false, format!("{text}. It is sick: {symptom}"), show(facts)),
+                None => finding(false, text, admit(side)),
+            }
         }
         _ if side.is_manual() => finding(
             false,
@@ -107,8 +115,10 @@ fn share(side: Side<'_>) -> Option<Finding> {
             finding(drains >= MAX_DRAINS, text, show(facts))
         }
         (_, Some(symptom)) => {
-            let (text, is_late) =
-                (format!("{name} is sick in {region}: {symptom}"), side.judged_for_ms() >= PATIENCE_MS);
+            let (text, is_late) = (
+                format!("{name} is sick in {region}: {symptom}"),
+                side.judged_for_ms().min(facts.needs_served_for_ms()) >= PATIENCE_MS,
+            );
             match side.has_relief() {
                 true => {
                     let asks = side.is_sick() && !facts.service.file.is_automatic;

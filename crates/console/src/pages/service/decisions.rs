@@ -16,6 +16,8 @@ pub(crate) enum Decision {
     Enter(String),
     Leave(String),
     AcceptLoss(String),
+    DeclareOff(String),
+    Discard(String),
     Pause,
     Resume,
 }
@@ -50,21 +52,41 @@ impl Decision {
             side.share.map_or(!side.primary && side.obstacle.is_none(), |share| share < 100)
         };
         all.extend(sides.clone().filter(can_enter).map(region).map(Decision::Enter));
-        all.extend(sides.clone().filter(|side| side.share > Some(0)).map(region).map(Decision::Leave));
+        let has_relief = |side: &&ServiceSide| {
+            sides.clone().any(|other| other.region != side.region && other.share > Some(0) && !other.sick)
+        };
+        all.extend(
+            sides
+                .clone()
+                .filter(|side| side.share > Some(0))
+                .filter(has_relief)
+                .map(region)
+                .map(Decision::Leave),
+        );
         all.push(Decision::Pause);
+        all.extend(
+            sides
+                .clone()
+                .filter(|side| side.has_own_commits && !side.primary)
+                .map(region)
+                .map(Decision::Discard),
+        );
         let has_data = |side: &&ServiceSide| {
             side.open.is_some() && side.may_take_over && side.position.is_some() && side.role != "unknown"
         };
-        let loses = |side: &&ServiceSide| {
-            if side.primary {
-                service.needs_person && side.role != "stopped"
-            } else {
-                side.obstacle.is_some()
-            }
+        let loses = |side: &&ServiceSide| match side.primary {
+            true => service.needs_person && side.role != "stopped" && side.open == Some(false),
+            false => side.obstacle.is_some(),
         };
-        all.extend(
-            sides.filter(|_| is_down).filter(has_data).filter(loses).map(region).map(Decision::AcceptLoss),
-        );
+        for side in sides.filter(|_| is_down).filter(has_data).filter(loses) {
+            let decision = side
+                .unfenced
+                .clone()
+                .map_or_else(|| Decision::AcceptLoss(region(side)), Decision::DeclareOff);
+            if !all.contains(&decision) {
+                all.push(decision);
+            }
+        }
         all
     }
 
@@ -74,6 +96,8 @@ impl Decision {
             Decision::Enter(region) => format!("to:{region}"),
             Decision::Leave(region) => format!("from:{region}"),
             Decision::AcceptLoss(region) => format!("accept-loss:{region}"),
+            Decision::DeclareOff(region) => format!("off:{region}"),
+            Decision::Discard(region) => format!("discard:{region}"),
             Decision::Pause => "pause".to_owned(),
             Decision::Resume => "resume".to_owned(),
         }
@@ -81,40 +105,60 @@ impl Decision {
 
     /// The harm that a person must confirm by typing the region.
     pub(crate) fn danger(&self, service: &Service) -> Option<Danger> {
-        let Decision::AcceptLoss(region) = self else { return None };
-        Some(Danger { region: region.clone(), text: describe_loss(service, region) })
+        let (region, text) = match self {
+            Decision::AcceptLoss(region) => (region, describe_loss(service, region)),
+            Decision::DeclareOff(region) => {
+                (region, format!("if the host in {region} is not off, two sides can take writes"))
+            }
+            Decision::Discard(region) => {
+                (region, format!("{region} may have commits that the primary lacks"))
+            }
+            Decision::Enter(region)
+                if service.sides.iter().any(|side| side.region == *region && side.sick) =>
+            {
+                (region, format!("{region} is sick, so its clients would fail"))
+            }
+            _ => return None,
+        };
+        Some(Danger { region: region.clone(), text })
     }
 
     fn offer(&self, service: &Service) -> Offer {
         let is_shared = service.sides.iter().any(|side| side.share.is_some());
         let (label, effect) = match self {
             Decision::Enter(region) if is_shared => {
-                (format!("Return {region}"), format!("{region} gets its traffic back, in stages."))
-            }
-            Decision::Enter(region) if service.sides.is_empty() => {
-                (format!("Move to {region}"), "Starts the plan that the file names.".to_owned())
-            }
-            Decision::Enter(region) if may_be_down(service) && service.lease.is_some() => {
-                (format!("Move to {region}"), format!("Fails over: {}.", describe_loss(service, region)))
+                (format!("Return {region}"), format!("{region} gets its full share at once."))
             }
             Decision::Enter(region) => (
                 format!("Move to {region}"),
-                format!("{region} becomes the primary. Clients may see a short gap."),
+                match (may_be_down(service), &service.lease) {
+                    _ if service.sides.is_empty() => "Starts the plan that the file names.".to_owned(),
+                    (true, Some(_)) => format!("Fails over: {}.", describe_loss(service, region)),
+                    (true, None) => format!("{region} becomes the primary."),
+                    (false, _) => format!("{region} becomes the primary. Clients may see a short gap."),
+                },
             ),
             Decision::Leave(region) => {
                 (format!("Drain {region}"), format!("{region} gets no traffic until a person returns it."))
             }
-            Decision::AcceptLoss(region) => (
-                format!("Accept the loss of a move to {region}"),
-                format!("{}. You confirm that next.", describe_loss(service, region)),
-            ),
+            Decision::AcceptLoss(region) => {
+                (format!("Accept the loss of a move to {region}"), format!("{region} becomes the primary."))
+            }
+            Decision::DeclareOff(region) => {
+                (format!("Confirm that {region} is off"), "Another side can then take over.".to_owned())
+            }
+            Decision::Discard(region) => {
+                (format!("Discard the commits of {region}"), format!("{region} becomes a copy again."))
+            }
             Decision::Pause => (
                 "Pause".to_owned(),
                 "Baton starts nothing for this service, and does not fail over.".to_owned(),
             ),
             Decision::Resume => ("Resume".to_owned(), "Baton keeps this service serving again.".to_owned()),
         };
-        Offer::new(&self.value(), &label, &effect)
+        let warning =
+            self.danger(service).map(|danger| format!(" Careful: {}.", danger.text)).unwrap_or_default();
+        Offer::new(&self.value(), &label, &(effect + &warning))
     }
 }
 
@@ -129,10 +173,58 @@ fn describe_loss(service: &Service, region: &str) -> String {
 /// Nothing is preselected, because each choice changes what clients get.
 pub(super) fn render(service: &Service, forms: &FormOptions) -> Part {
     let is_allowed = service.plans.iter().any(|plan| forms.rights.has_role("operator", Some(plan)));
-    let offers = Vec::from_iter(Decision::all(service).iter().map(|decision| decision.offer(service)));
+    let decisions = Decision::all(service);
+    let records_reason =
+        decisions.iter().any(|one| matches!(one, Decision::DeclareOff(_) | Decision::Discard(_)));
+    let offers = Vec::from_iter(decisions.iter().map(|decision| decision.offer(service)));
     if !is_allowed || offers.is_empty() {
         return Part::new("decide", html! { div id="decide" {} });
     }
     let form = Form::new("service-form", address::service(&service.name), offers);
-    Card::new("decide", "Decide").render(Form { omits_reason: true, ..form }.render(forms))
+    Card::new("decide", "Decide").render(Form { omits_reason: !records_reason, ..form }.render(forms))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn service(health: &str, change: fn(&mut ServiceSide, &mut ServiceSide)) -> Service {
+        let [mut east, mut west] = ["east", "west"].map(|region| {
+            let mut side = ServiceSide::default();
+            (side.region, side.role, side.may_take_over) = (region.into(), "standby".into(), true);
+            (side.open, side.position) = (Some(true), Some(7));
+            side
+        });
+        (east.primary, east.role) = (true, "unknown".into());
+        change(&mut east, &mut west);
+        let mut service = Service::default();
+        (service.health, service.sides) = (health.into(), vec![east, west]);
+        service
+    }
+
+    /// A `!` marks a decision that must be confirmed.
+    fn offers(service: &Service) -> String {
+        let mark = |one: &Decision| one.value() + if one.danger(service).is_some() { "!" } else { "" };
+        Vec::from_iter(Decision::all(service).iter().map(mark)).join(" ")
+    }
+
+    #[test]
+    fn a_loss_can_be_accepted_only_during_an_outage_and_after_the_fence() {
+        let lags = |_: &mut ServiceSide, west: &mut ServiceSide| west.obstacle = Some("it lags".into());
+        assert_eq!(offers(&service("down", |_, _| {})), "to:west pause");
+        assert_eq!(offers(&service("degraded", lags)), "pause");
+        assert_eq!(offers(&service("down", lags)), "pause accept-loss:west!");
+        let unfenced = service("unknown", |_, west| {
+            (west.obstacle, west.unfenced) = (Some("it lags".into()), Some("east".into()))
+        });
+        assert_eq!(offers(&unfenced), "pause off:east!");
+    }
+
+    #[test]
+    fn the_last_healthy_side_cannot_be_drained_and_a_sick_one_returns_only_after_a_warning() {
+        let drained = service("degraded", |east, west| {
+            (east.share, east.sick, west.share) = (Some(0), true, Some(100))
+        });
+        assert_eq!(offers(&drained), "to:east! pause");
+    }
 }

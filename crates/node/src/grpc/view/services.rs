@@ -3,7 +3,7 @@
 use baton_api as api;
 use baton_engine::RegionStatus;
 use baton_engine::State;
-use baton_engine::managed::Role;
+use baton_engine::managed::{Role, Standing};
 use baton_engine::services::ManagedService;
 use baton_lease::Lease;
 use baton_plan::managed::ManagedSide;
@@ -20,6 +20,8 @@ pub(crate) fn service(state: &State, name: &str, is_listed: bool) -> Option<api:
     let (decision, managed) = (baton_pilot::decide(state, name, now)?, state.managed(name, now));
     let (changed_by, changed_at_ms) = record.changed_by.clone().unwrap_or_default();
     let mut recoveries = recoveries(state, name, wall_ms());
+    // The move of a managed service is checked only on request. Its health says whether it could fail over.
+    recoveries.retain(|_, recovery| managed.is_none() || recovery.ready.is_some());
     Some(api::ServiceView {
         regions: status.regions.into_iter().map(|one| region(recoveries.remove(&one.region), one)).collect(),
         at_most: service.at_most,
@@ -85,6 +87,12 @@ fn side(service: &ManagedService<'_>, side: &ManagedSide) -> api::ManagedSideVie
             .map(|obstacle| service.describe(region, obstacle))
             .unwrap_or_default(),
         may_take_over: side.may_take_over,
+        unfenced: service.unfenced(region).filter(|_| service.file.has_data()).unwrap_or_default().to_owned(),
+        has_own_commits: service
+            .record
+            .sides
+            .get(region)
+            .is_some_and(|side| side.standing == Standing::Diverged && !side.may_discard),
         sick: share.is_some_and(|share| share.is_sick),
     }
 }
