@@ -75,6 +75,7 @@ struct Shop {
     sides: Vec<Side>,
     balancers: usize,
     health: Health,
+    is_asking: bool,
     hints: Vec<String>,
     story: Vec<(u64, Fault)>,
     harmed_for: u64,
@@ -100,6 +101,7 @@ impl Shop {
             sides: vec![Side { shares: [100; 2], ..Side::default() }; sides],
             balancers: 2,
             health: Health::Unknown,
+            is_asking: false,
             hints: Vec::new(),
             story: Vec::new(),
             harmed_for: 0,
@@ -237,7 +239,7 @@ impl Shop {
             }
         }
         let decision = baton_pilot::decide_by(&self.rows, &self.state, "shop", now).unwrap();
-        self.health = decision.health;
+        (self.health, self.is_asking) = (decision.health, decision.question.is_some());
         let hints = Vec::from_iter(decision.problems.into_iter().map(|problem| problem.next));
         for hint in hints.iter().filter(|hint| !self.hints.contains(hint)) {
             assert_eq!(
@@ -382,6 +384,19 @@ fn a_fault_of_all_sides_drains_none() {
             "{percent}"
         );
     }
+}
+
+#[test]
+fn an_outage_calls_a_person_only_if_it_lasts() {
+    let mut shop = Shop::new(2, &TRAFFIC_ROWS);
+    shop.wait(60).unwrap();
+    shop.strike(ErrorsEverywhere(100));
+    for _ in 0..25 {
+        shop.wait(1).unwrap();
+        assert!(!shop.is_asking, "at {}", shop.now);
+    }
+    shop.wait(60).unwrap();
+    assert!(shop.health == Health::Down && shop.is_asking);
 }
 
 #[test]

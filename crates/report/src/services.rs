@@ -113,7 +113,8 @@ pub fn describe_side(service: &Service, region: &str) -> Option<(Duty, String)> 
         Some(share) => (Duty::Serves, format!("{share} % of its share")),
         None if side.primary && service.health() == Health::Down => (Duty::Fails, "primary, down".to_owned()),
         None if side.primary && may_be_down(service) => (Duty::Fails, "primary, unknown".to_owned()),
-        None if side.primary && matches!(role, "stopped" | "starting" | "standby") => {
+        // The health of a paused service does not say whether it serves.
+        None if side.primary && role != "primary" && service.health() == Health::Paused => {
             (Duty::Fails, format!("primary, {role}"))
         }
         None if side.primary => (Duty::Serves, "primary".to_owned()),
@@ -139,6 +140,17 @@ mod tests {
             service
         });
         headline(&Vec::from_iter(services)).unwrap()
+    }
+
+    #[test]
+    fn the_primary_of_a_paused_service_looks_healthy_only_while_it_runs() {
+        for (role, duty) in [("primary", Duty::Serves), ("stopped", Duty::Fails), ("unknown", Duty::Fails)] {
+            let (mut service, mut side) = (Service::default(), baton_client::view::ServiceSide::default());
+            (side.region, side.role, side.primary) = ("east".into(), role.into(), true);
+            (service.health, service.sides) = ("paused".into(), vec![side]);
+            service.regions.insert("east".into(), "active".into());
+            assert_eq!(describe_side(&service, "east").unwrap().0, duty, "{role}");
+        }
     }
 
     #[test]

@@ -188,7 +188,7 @@ fn suggested_commands(folder: &std::path::Path, into: &mut BTreeSet<String>) {
         if path.is_dir() {
             suggested_commands(&path, into);
         } else if path.extension().is_some_and(|extension| extension == "rs") {
-            let text = std::fs::read_to_string(&path).unwrap();
+            let text = std::fs::read_to_string(&path).unwrap().replace("\\\n", "");
             let code = text.lines().filter(|line| !line.trim_start().starts_with("//"));
             let quoted = code.flat_map(|line| line.split(['"', '`']).skip(1));
             into.extend(quoted.filter_map(|piece| piece.strip_prefix("baton ")).map(str::to_owned));
@@ -211,7 +211,7 @@ fn the_commands_and_flags_that_the_cluster_suggests_exist() {
             words.next();
         }
         if command.is_subcommand_required_set() {
-            return words.next().is_some_and(|word| !word.starts_with('{'));
+            return words.next().is_some_and(|word| !word.starts_with('{') && word != "help");
         }
         let mut flags = words.filter_map(|word| word.strip_prefix("--")?.split(['{', '=']).next());
         flags.any(|flag| !flag.is_empty() && command.get_arguments().all(|one| one.get_long() != Some(flag)))

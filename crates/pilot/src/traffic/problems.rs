@@ -49,12 +49,10 @@ pub(crate) fn cause(facts: &Facts<'_>) -> String {
 pub(crate) fn find(facts: &Facts<'_>) -> Vec<Finding> {
     let (name, mut all) = (facts.service.name, Vec::new());
     if serves(facts) == Some(false) {
+        let down_ms =
+            facts.service.record.down_since.map_or(0, |since| facts.now_ms.saturating_sub(since.time_ms));
         let text = format_outage(name, true, &cause(facts));
-        all.push(finding(
-            facts.outage_ms().min(facts.needs_served_for_ms()) >= PATIENCE_MS,
-            text,
-            remedy(facts),
-        ));
+        all.push(finding(down_ms.min(facts.needs_served_for_ms()) >= PATIENCE_MS, text, remedy(facts)));
     }
     for find in [share, commands] {
         all.extend(
