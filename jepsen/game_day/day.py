@@ -3,53 +3,75 @@
 import os
 import shutil
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
+from datetime import datetime
 from pathlib import Path
 
 from game_day.deployment import install
 from game_day.desk import LEDGER, Desk
-from game_day.events import schedule
+from game_day.events import Schedule
 from game_day.report import render_plot, render_table
-from game_day.verdict import STORES, Outcome
+from game_day.verdict import STORES, Outcome, Promotion, Span
 from lab.host import Host
-from lab.system import Failure
+from lab.system import Failure, Json
 from lab.world import REGIONS, World
 
 
-def play(desk: Desk, package: Path) -> Iterator[Outcome]:
+def to_monotonic(moment: str) -> float:
+    return datetime.fromisoformat(moment).timestamp() - time.time() + time.monotonic()
+
+
+def read_promotions(desk: Desk, runs: Iterable[Json]) -> Iterator[Promotion]:
+    for run in (run for run in runs if run["plan"].endswith("-move")):
+        for one in desk.ask(f"run show {run['run']}").get("promotions", []):
+            announced_ms = max(one["loss_ms"] or 0, one["loss_if_writing_ms"] or 0)
+            yield Promotion(one["data"], one["to"], to_monotonic(run["started_at"]), announced_ms / 1000)
+
+
+def read_receipts(desk: Desk, store: str, during: Span) -> list[Span]:
+    outages = [(to_monotonic(one["began_at"]), one["lasted_ms"] / 1000) for one in desk.ask(f"service show {store}")["outages"]]
+    return [span for began, seconds in outages if (span := Span(began, began + seconds)).overlaps(during)]
+
+
+def play(desk: Desk, events: Schedule) -> Iterator[Outcome]:
     """Each event begins when the last one has ended, so every answer is judged."""
     start = began = time.monotonic()
-    known_runs: set[str] = set()
-    known_losses = {store: set[str]() for store in STORES}
-    for event, act in schedule(desk, package):
-        print(f"{began - start:.0f} s: {event.name}")
+    known_runs, known_losses = set(desk.runs()), {store: set[str]() for store in STORES}
+    for event, act in events:
+        print(f"{began - start:.0f} s, at {began:.0f}: {event.name}")
+        primaries, timeline = desk.primaries(), desk.timeline()
         with desk.step_in_flight():
             act()
-        desk.await_orders(event.new)
-        ended = time.monotonic()
-        stored, runs = desk.stored(event.new), desk.runs().keys() - known_runs
-        orders, witnessed = desk.orders(), desk.witnessed()
-        acknowledged = [write for write in orders + witnessed if write.at < ended and not write.error]
+        desk.await_health()
+        desk.await_orders()
+        span = Span(began, time.monotonic())
+        stored, runs = {store: desk.stored(store) for store in STORES}, desk.runs()
+        orders, probed, witnessed = desk.orders(), desk.probed(), desk.witnessed()
+        acknowledged = [write for write in orders + probed + witnessed if write.at < span.ended and not write.error]
         lost = {}
         for store in STORES:
             explained = stored[store] | known_losses[store]
             lost[store] = [write for write in acknowledged if store in write.sides and write.item not in explained]
             known_losses[store].update(write.item for write in lost[store])
-        known_runs |= runs
+        orders, probed, witnessed = ([write for write in writes if began <= write.at < span.ended] for writes in (orders, probed, witnessed))
         yield Outcome(
             event,
-            began,
-            ended,
-            orders=[order for order in orders if began <= order.at < ended],
-            witnessed=[write for write in witnessed if began <= write.at < ended],
-            lost=lost,
-            promotions=[one for name in runs for one in desk.ask(f"run show {name}").get("promotions", [])],
-            pages=[page["at"] for page in desk.pages(began) if page["at"] < ended],
+            span,
+            primaries,
+            orders,
+            probed,
+            witnessed,
+            lost,
+            promotions=list(read_promotions(desk, (run for name, run in runs.items() if name not in known_runs))),
+            new_timelines=desk.timeline() - timeline,
+            receipts={store: read_receipts(desk, store, span) for store in STORES},
+            pages=[page for page in desk.pages(began) if page["at"] < span.ended],
             ledger=desk.north.read(LEDGER).splitlines(),
             load=os.getloadavg()[0],
         )
-        began = ended
+        known_runs |= runs.keys()
+        began = span.ended
 
 
 def save_logs(desk: Desk, out: Path) -> None:
@@ -59,7 +81,7 @@ def save_logs(desk: Desk, out: Path) -> None:
         for file in (*logs.glob("*.jsonl"), *logs.glob("postgresql/*.log"), *logs.glob("redis/*.log")):
             shutil.copy(file, out / f"{host.name}-{file.name}")
     with open(out / "baton.log", "w") as log, suppress(Failure):
-        views = ["cluster status", "data list", *(f"service show {name}" for name in (*STORES, "web")), "run list --limit 1000"]
+        views = ["cluster status", *(f"service show {name}" for name in (*STORES, "web")), "run list --limit 1000"]
         for name, one in desk.runs().items():
             if one["status"] != "succeeded":
                 views.append(f"run show {name}")
@@ -69,21 +91,22 @@ def save_logs(desk: Desk, out: Path) -> None:
             print(f"$ baton {words}", desk.baton(f"{words} 2>&1 || true"), sep="\n", file=log)
 
 
-def hold(release: Path, package: Path, image: Path, out: Path, world: World) -> bool:
+def hold(schedule: Callable[[Desk], Schedule], release: Path, image: Path, out: Path, world: World) -> bool:
     """Whether the day has passed without harm."""
     desk = Desk(*(Host(world, region, image) for region in REGIONS))
     outcomes: list[Outcome] = []
     problems: list[str] = []
     try:
         install(desk, release)
-        for outcome in play(desk, package):
+        for outcome in play(desk, schedule(desk)):
             outcomes.append(outcome)
-            problems += [f"{outcome.event.name}: {harm}" for harm in outcome.harms()]
+            for harm in outcome.harms():
+                print(f"  HARM: {harm}")
+                problems.append(f"{outcome.event.name}: {harm}")
     except Failure as error:
         problems.append(f"the day could not go on: {error}")
     finally:
         save_logs(desk, out)
-    problems += desk.overrides
     if outcomes:
         (out / "figures.md").write_text(table := render_table(outcomes))
         (out / "orders.svg").write_text(render_plot(outcomes, desk.kills), encoding="utf-8")

@@ -1,11 +1,12 @@
-"""Installs the shop with the last release, and later deploys its recovery with the new one."""
+"""Installs the shop with the kits of the last release, and later converts its services to managed ones."""
 
 import re
 import shutil
 from pathlib import Path
 
 from game_day.desk import Desk
-from lab.manual import KIT_VALUES, PASSWORD, UNIT, require_keeper, start_postgres
+from game_day.verdict import STORES
+from lab.manual import DATA, KIT_VALUES, PASSWORD, UNIT, allow_replication, require_keeper, run_agent_as_root, start_postgres
 from lab.system import FIXTURES, wait_for
 from lab.world import ADDRESS
 
@@ -28,14 +29,12 @@ def install(desk: Desk, package: Path) -> None:
     configure_balancer(desk, "backend web\n  default-server check inter 500ms weight 100\n")
 
     desk.start_cluster(*desk.hosts)
+    run_agent_as_root(desk.north)
     for host in desk.hosts:
         desk.start_agent(host, "--observe 127.0.0.1:7080")
-    for file in desk.ask(f"plan new --from postgres released/db {KIT_VALUES}")["files"]:
-        desk.baton(file["register"].removeprefix("baton "))
-    desk.baton("plan register /opt/shop/ledger.yaml")
-    desk.baton("notification register /opt/shop/oncall.yaml")
-    desk.north.do("systemctl enable --now shop@pager shop@client")
-    desk.await_orders("east")
+    apply_kits(desk)
+    desk.north.do("systemctl enable --now shop@pager shop@client shop@probe shop@witness")
+    desk.await_orders()
 
 
 def start_redis(desk: Desk) -> None:
@@ -56,7 +55,7 @@ def configure_balancer(desk: Desk, backend: str) -> None:
     desk.north.do("echo 'show servers state' | socat - /run/haproxy/admin.sock > /run/haproxy/state; systemctl reload haproxy")
 
 
-def deploy(desk: Desk) -> None:
+def apply_kits(desk: Desk) -> None:
     desk.baton(f"plan new --from postgres recovery/db {KIT_VALUES} --param automatic=true")
     desk.baton(f"plan new --from active-active recovery/web --param balancers={BALANCER} --param watch=2")
     # A scheduled drill would be an event of its own.
@@ -67,12 +66,35 @@ def deploy(desk: Desk) -> None:
     for host in desk.sides:
         desk.let_agent_operate_postgres(host, "recovery/db")
         desk.start_keeper(host, "--protect db=5432 --protect cache=6379")
-    desk.baton("apply --set shop --adopt released")
-    desk.baton("apply --set shop --adopt --prune recovery")
-    desk.kill_leader()
-    wait_for("the leases", lambda: desk.has_leases("east"))
+    desk.baton("apply --set shop recovery")
+    for store in STORES:
+        wait_for(f"the lease of {store}", lambda: desk.ask(f"service show {store}")["lease"]["lasts_ms"])
     for host in desk.sides:
         require_keeper(host, UNIT, "db")
         require_keeper(host, "redis-server", "cache")
     configure_balancer(desk, re.sub(r"  server .*\n", "", desk.north.read("/root/recovery/web/haproxy.cfg")))
-    desk.await_ready("east")
+    for store in STORES:
+        desk.retry(f"ready {store}-move")
+
+
+def convert(desk: Desk) -> None:
+    """Three files replace those of the kits."""
+    for host in desk.sides:
+        run_agent_as_root(host)
+        host.do("systemctl restart baton-agent")
+    desk.north.do("rm -r recovery; mkdir recovery; cp /opt/shop/*.yaml /opt/shop/managed/* recovery")
+    desk.baton("apply --set shop --prune recovery")
+    desk.kill_leader()
+
+
+def add_third_side(desk: Desk) -> None:
+    """North gets a copy of the database, from an empty disk."""
+    north = desk.north
+    allow_replication(north)
+    north.do(f"rm -r {DATA}; systemctl enable postgresql")
+    north.write("/root/recovery/db.yaml", north.read("/root/recovery/db.yaml") + f"    - {{region: north, agent: north-1, host: {north.address}}}\n")
+    desk.retry("apply --set shop recovery")
+    desk.start_keeper(north, "--protect db=5432")
+    desk.kill_leader()
+    desk.await_health()
+    require_keeper(north, UNIT, "db")

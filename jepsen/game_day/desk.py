@@ -2,6 +2,7 @@
 
 import json
 import time
+from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import contextmanager
 
@@ -11,6 +12,9 @@ from lab.manual import Administrator
 from lab.system import Failure, Json, wait_for
 
 LEDGER = "/var/lib/baton-agent/ledger"
+RECOVERY_S = 240
+RECORDS: dict[tuple[str, str], list[Json]] = defaultdict(list)
+OFFSETS: dict[tuple[str, str], int] = defaultdict(int)
 
 
 class Desk(Administrator):
@@ -19,26 +23,38 @@ class Desk(Administrator):
         self.east, self.west, self.north = self.hosts = east, west, north
         self.sides = east, west
         self.kills: list[float] = []
-        self.overrides: list[str] = []
 
     def host(self, region: str) -> Host:
         return next(host for host in self.hosts if host.name == region)
 
-    def orders(self) -> list[Write]:
-        return [Write(**line) for line in read_records(self.north, "client")]
+    def orders(self, since: float = 0) -> list[Write]:
+        return [Write(**line) for line in read_records(self.north, "client") if line["at"] >= since]
+
+    def probed(self, since: float = 0) -> list[Write]:
+        return [Write(**line) for line in read_records(self.north, "probe") if line["at"] >= since]
 
     def witnessed(self) -> list[Write]:
-        return [Write(**line) for host in self.sides for line in read_records(host, "witness")]
+        return [Write(**line) for host in self.hosts for line in read_records(host, "witness")]
 
     def pages(self, since: float) -> list[Json]:
         return [page for page in read_records(self.north, "pager") if page["at"] >= since]
 
-    def stored(self, side: str) -> dict[str, set[str]]:
-        queries = {"db": "runuser -u postgres -- psql -XAtc 'TABLE orders'", "cache": f"redis-cli -e -s /run/redis/{side}.sock SMEMBERS orders"}
-        return {store: set(self.host(side).do(query).split()) for store, query in queries.items()}
+    def primaries(self) -> dict[str, str]:
+        """The sides that took the last order."""
+        return next(order.sides for order in reversed(self.orders(time.monotonic() - RECOVERY_S)) if not order.error)
+
+    def stored(self, store: str) -> set[str]:
+        side = self.primaries()[store]
+        query = {"db": "runuser -u postgres -- psql -XAtc 'TABLE orders'", "cache": f"redis-cli -e -s /run/redis/{side}.sock SMEMBERS orders"}
+        return set(self.host(side).do(query[store]).split())
+
+    def timeline(self) -> int:
+        """PostgreSQL begins a timeline with each promotion."""
+        query = "SELECT substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8)"
+        return int(self.host(self.primaries()["db"]).do(f"runuser -u postgres -- psql -XAtc '{query}'"), 16)
 
     def runs(self) -> dict[str, Json]:
-        return {run["run"]: run for run in self.ask("run list --limit 1000")["runs"]}
+        return {run["run"]: run for run in self.ask("run list --limit 5000")["runs"]}
 
     def leader(self) -> Host:
         def find() -> list[str]:
@@ -54,10 +70,6 @@ class Desk(Administrator):
         self.kills.append(time.monotonic())
         print(f"  killed the leader in {leader.name}")
 
-    def has_leases(self, side: str) -> bool:
-        leases = (self.ask(f"service show {store}")["lease"] for store in STORES)
-        return all(lease["holder"] == side and lease["lasts_ms"] and set(lease["keepers"].values()) == {"open"} for lease in leases)
-
     def await_members(self) -> None:
         def is_complete() -> bool:
             status = self.ask("cluster status")
@@ -65,29 +77,32 @@ class Desk(Administrator):
 
         wait_for("all coordinators", is_complete)
 
-    def await_ready(self, side: str) -> None:
-        """Waits until the stores could fail over again."""
+    def await_health(self) -> None:
+        """Waits until the stores could fail over again. Nobody answers a question meanwhile."""
+
+        def is_well() -> bool:
+            services = {one["name"]: one for one in self.ask("status")["services"]}
+            # The warning after three failovers lasts for ten minutes.
+            problems = [problem for store in STORES for problem in services[store]["problems"] if not problem["next"].startswith("baton run list")]
+            if problems:
+                raise Failure("; ".join(problem["what"] for problem in problems))
+            return not any(one["work"] for one in services.values())
+
         self.await_members()
-        wait_for(f"timed leases in {side}", lambda: self.has_leases(side))
-        for store in STORES:
-            self.retry(f"ready {store}-move")
+        wait_for("services that could fail over", is_well, RECOVERY_S, interval_s=1)
 
     def retry(self, words: str) -> None:
         wait_for(f"baton {words}", lambda: self.baton(words) or True)
 
-    def finish(self, run: str) -> None:
-        """No run should ask. An override fails the day, but lets the later events take place."""
-        while (view := json.loads(self.baton(f"run wait {run} -o json || test $? = 6")))["status"] != "succeeded":
-            gate = next((step for step in view["steps"] if step["status"] == "awaiting_approval"), None)
-            if not gate:
-                raise Failure(self.baton(f"run show {run}"))
-            self.overrides.append(f"{run} needed a person at {gate['step']}: {gate['reason']}")
-            self.baton(f"run override {run} {gate['step']} --reason 'the game day goes on'")
+    def await_orders(self) -> None:
+        """Waits for twenty new orders in a row that the same sides take."""
+        since = time.monotonic()
 
-    def await_orders(self, side: str) -> None:
-        """Waits for twenty new orders in a row that both stores take on this side."""
-        since, sides = time.monotonic(), dict.fromkeys(STORES, side)
-        wait_for(f"orders in {side}", lambda: sum(order.sent > since and order.sides == sides for order in self.orders()[-20:]) == 20)
+        def is_steady() -> bool:
+            last = self.orders(since)[-20:]
+            return len(last) == 20 and all(order.sent > since and not order.error and order.sides == last[0].sides for order in last)
+
+        wait_for("orders", is_steady, RECOVERY_S, interval_s=1)
 
     @contextmanager
     def step_in_flight(self) -> Iterator[str]:
@@ -100,5 +115,12 @@ class Desk(Administrator):
 
 
 def read_records(host: Host, program: str) -> list[Json]:
-    *complete, _ = host.read(f"/var/log/{program}.jsonl").split("\n")
-    return [json.loads(line) for line in complete]
+    """The complete lines of a log. Only new ones are parsed."""
+    known = RECORDS[host.name, program]
+    with open(host.root / f"var/log/{program}.jsonl", "rb") as log:
+        log.seek(OFFSETS[host.name, program])
+        for line in log:
+            if line.endswith(b"\n"):
+                known.append(json.loads(line))
+                OFFSETS[host.name, program] += len(line)
+    return known

@@ -1,45 +1,62 @@
 """What happens on the day, and what the person on call does about it."""
 
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from game_day.deployment import deploy
-from game_day.desk import Desk
-from game_day.verdict import Event
+from game_day.deployment import add_third_side, convert
+from game_day.desk import RECOVERY_S, Desk
+from game_day.verdict import STORES, Event
+from lab.host import Host
 from lab.system import wait_for
 
+Schedule = Iterable[tuple[Event, Callable[[], None]]]
 
-def schedule(desk: Desk, package: Path) -> list[tuple[Event, Callable[[], None]]]:
-    east, world = desk.east, desk.east.world
+
+def preparations(package: Path, desk: Desk) -> Schedule:
     return [
-        (Event("upgrade", "east", "east"), lambda: upgrade(desk, package)),
-        (Event("apply", "east", "east"), lambda: deploy(desk)),
-        (Event("move away", "east", "west"), lambda: move(desk, "--from east", "west", kill_at="fence")),
-        (Event("move back", "west", "east"), lambda: move(desk, "--home", "east", kill_at="promote")),
-        (Event("power cut", "east", "west", "power"), lambda: lose_east(desk, lambda: world.power_off("east"))),
-        (Event("boot", "west", "west"), lambda: regain_east(desk, east.boot)),
-        (Event("move back", "west", "east"), lambda: move(desk, "--home", "east", kill_at="prepare")),
-        (Event("network cut", "east", "west", "network"), lambda: lose_east(desk, lambda: world.cut("east"))),
-        (Event("reconnect", "west", "west"), lambda: regain_east(desk, lambda: world.heal("east"))),
-        (Event("restore", "west", "west"), lambda: restore(desk)),
-        (Event("move back", "west", "east"), lambda: move(desk, "--home", "east", kill_at="follow")),
+        (Event("upgrade", 0), lambda: upgrade(desk, package)),
+        (Event("convert", 0), lambda: convert(desk)),
+        (Event("third side", 0), lambda: add_third_side(desk)),
     ]
 
 
+def day(package: Path, desk: Desk) -> Schedule:
+    east, west, world = desk.east, desk.west, desk.east.world
+    return [
+        *preparations(package, desk),
+        (Event("move away", 1), lambda: move(desk, "west", "stop", desk.kill_leader)),
+        (Event("move back", 1), lambda: move(desk, "east", "promote", lambda: kill(east, "baton-agent"))),
+        (Event("power cut", 1), lambda: lose_power(desk)),
+        (Event("move back", 1), lambda: move(desk, "east", "prepare", desk.kill_leader)),
+        (Event("network cut", 2), lambda: lose_network(desk)),
+        (Event("move back", 1), lambda: move(desk, "east", "promote", lambda: world.reload_firewall(west.name))),
+        (Event("hang", 1), lambda: hang(desk)),
+        (Event("restore", 0), lambda: restore(desk)),
+        (Event("move back", 1), lambda: move(desk, "east", "promote", lambda: kill(east, "baton-keeper"))),
+    ]
+
+
+def kill(host: Host, unit: str) -> None:
+    """systemd starts it again."""
+    host.do(f"systemctl kill --signal KILL --kill-whom main {unit}")
+    print(f"  killed {unit} in {host.name}")
+
+
 @contextmanager
-def leader_killed_at(desk: Desk, plan: str, step: str) -> Iterator[None]:
-    """The block lets a run of the plan proceed. The leader dies as soon as the step is seen to have begun, and the run must succeed."""
-    earlier = {name for name, run in desk.runs().items() if run.get("ended_at")}
+def second_fault(desk: Desk, plan: str, step: str, strike: Callable[[], object]) -> Iterator[None]:
+    """The block causes a run of the plan. The fault strikes as soon as the step is seen to have begun."""
+    earlier = set(desk.runs())
     yield
-    leader = desk.leader()
-    run = wait_for(f"a run of {plan}", lambda: [name for name, run in desk.runs().items() if run["plan"] == plan and name not in earlier])[0]
-    wait_for(f"{step} of {run}", lambda: any(one["step"] == step and one["status"] in ("running", "succeeded") for one in desk.ask(f"run show {run}")["steps"]))
-    desk.kill_leader(leader)
-    desk.finish(run)
-    if not any(event["kind"] == "run_taken_over" for event in desk.ask(f"run events {run}")["events"]):
-        print(f"  {run} had ended by then, so only the ledger's run lost its leader")
+
+    def find() -> list[str]:
+        runs = [name for name, run in desk.runs().items() if run["plan"] == plan and name not in earlier]
+        return [one["status"] for name in runs for one in desk.ask(f"run show {name}")["steps"] if one["step"] == step and one["status"] in ("running", "succeeded")]
+
+    seen = wait_for(f"{step} of {plan}", find, RECOVERY_S, interval_s=0.05)[0]
+    strike()
+    print(f"  {step} of {plan} was {seen} at the second fault")
 
 
 def upgrade(desk: Desk, package: Path) -> None:
@@ -52,34 +69,58 @@ def upgrade(desk: Desk, package: Path) -> None:
             desk.kill_leader()
             desk.await_members()
     for host in desk.hosts:
-        host.do("systemctl restart baton-agent")
+        host.do("systemctl restart baton-agent; systemctl try-restart baton-keeper")
     desk.retry("cluster upgrade finalize")
 
 
-def move(desk: Desk, direction: str, side: str, kill_at: str) -> None:
-    with leader_killed_at(desk, "db-move", kill_at):
-        desk.baton(f"service move {direction}")
-    desk.baton(f"service move {direction} --wait")
-    desk.await_ready(side)
+def move(desk: Desk, side: str, step: str, strike: Callable[[], object]) -> None:
+    """The second fault may end the move. The person then repeats the command."""
+    command = f"service move {' '.join(STORES)} --to {side}"
+    with second_fault(desk, "db-move", step, strike):
+        desk.baton(command)
+    desk.retry(f"{command} --wait")
 
 
-def lose_east(desk: Desk, cut: Callable[[], None]) -> None:
-    """East takes the leader with it, and the next leader is killed too. The stores need no person, and the web tier asks for one."""
+def give_east_the_leader(desk: Desk) -> None:
     if desk.leader() is not desk.east:
         desk.baton("cluster transfer-leader --to 1")
-        desk.await_ready("east")
+        desk.await_health()
+
+
+def await_old_agent(desk: Desk, host: Host) -> None:
+    """Unlike a real host, a container boots with another identity, so its agent could not replace a live one."""
+    wait_for("a silent agent", lambda: any(one["region"] == host.name and one["status"] != "live" for one in desk.ask("cluster status")["agents"]))
+
+
+def lose_power(desk: Desk) -> None:
+    """East takes the leader with it, and the next leader dies during the failover. After the boot, east's agent dies during its rebuild."""
+    give_east_the_leader(desk)
+    with second_fault(desk, "db-move", "promote", desk.kill_leader):
+        desk.east.world.power_off("east")
+    desk.await_orders()
+    await_old_agent(desk, desk.east)
+    with second_fault(desk, "db-follow", "follow", lambda: kill(desk.east, "baton-agent")):
+        desk.east.boot()
+
+
+def lose_network(desk: Desk) -> None:
+    """East is cut off with the leader, and the new primary of the database crashes after its first writes."""
+    give_east_the_leader(desk)
     since = time.monotonic()
-    with leader_killed_at(desk, "db-move", "check-standby"):
-        cut()
-    desk.await_orders("west")
-    wait_for("a page", lambda: desk.pages(since))
-    desk.baton("service move --from east --wait")
+    desk.east.world.cut("east")
+    side = wait_for("a new primary", lambda: {one.sides.get("db") for one in desk.probed(since)} - {"east", None}, RECOVERY_S).pop()
+    desk.host(str(side)).do("pkill -KILL -x postgres")
+    desk.await_orders()
+    with second_fault(desk, "db-follow", "follow", desk.kill_leader):
+        desk.east.world.heal("east")
 
 
-def regain_east(desk: Desk, repair: Callable[[], None]) -> None:
-    with leader_killed_at(desk, "db-rebuild", "rebuild"):
-        repair()
-    desk.await_ready("west")
+def hang(desk: Desk) -> None:
+    """Both primaries freeze, which only clients can see. The leader dies while their canaries fail."""
+    desk.east.do("pkill -STOP -x postgres; pkill -STOP -x redis-server")
+    wait_for("the outage", lambda: desk.ask("service show db")["health"] == "down")
+    desk.kill_leader()
+    desk.await_orders()
 
 
 def restore(desk: Desk) -> None:
@@ -103,4 +144,3 @@ def restore(desk: Desk) -> None:
             desk.kill_leader()
         desk.retry(f"cluster promote {number}")
     desk.baton(f"run wait {run}")
-    desk.await_ready("west")

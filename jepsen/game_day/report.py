@@ -2,21 +2,25 @@
 
 from collections import Counter
 
-from game_day.verdict import STORES, Outcome
+from game_day.verdict import STORES, Outcome, Span
 
-COLORS = {"east": "#0072b2", "west": "#56b4a0", "failed": "#d55e00"}
+COLORS = {"east": "#0072b2", "west": "#56b4a0", "north": "#8e6bbf", "failed": "#d55e00"}
 LEFT, WIDTH, TOP, BOTTOM = 40, 900, 100, 240
 
 
+def longest(spans: list[Span]) -> float:
+    return max(span.seconds() for span in spans)
+
+
 def render_table(outcomes: list[Outcome]) -> str:
-    rows = [["Event", "Orders", "Errors", "Longest gap", "Lost orders", "PostgreSQL lost / announced", "Redis lost / announced", "Late writes", "Pages", "Load"]]
+    rows = [["Event", "Orders", "Errors", "Longest gap", "PostgreSQL: gap / receipt", "Redis: gap / receipt", "Lost orders", "PostgreSQL: lost / announced", "Redis: lost / announced", "Late writes", "Pages", "Questions", "Load"]]
     for one in outcomes:
-        gap = max(ended - began for began, ended in one.gaps())
+        gaps = [f"{longest(one.store_gaps(store)):.1f} / {longest(one.receipts[store]):.1f} s" if one.receipts[store] else "" for store in STORES]
         lost = {write.item for store in STORES for write in one.lost[store] if write.item.startswith("order-")}
-        losses = [f"{one.lost_s(store):.1f} / {one.announced_s(store):.1f} s" if one.promotions or one.lost[store] else "" for store in STORES]
-        late = sum(map(one.late_writes, STORES))
-        cells = [one.event.name, len(one.orders) - one.errors(), one.errors(), f"{gap:.1f} s", len(lost), *losses, late, len(one.pages), f"{one.load:.1f}"]
-        rows.append(list(map(str, cells)))
+        losses = [f"{one.lost_s(store):.1f} / {one.announced_s(store):.1f} s" if one.announced_s(store) or one.lost[store] else "" for store in STORES]
+        late, questions = sum(len(one.late_writes(store)) for store in STORES), sum(page["event"] == "needs_person" for page in one.pages)
+        cells = [one.event.name, len(one.orders) - one.errors(), one.errors(), f"{longest(one.gaps(one.orders)):.1f} s", *gaps, len(lost), *losses]
+        rows.append(list(map(str, [*cells, late, len(one.pages), questions, f"{one.load:.1f}"])))
     widths = [max(map(len, column)) for column in zip(*rows)]
     rows.insert(1, ["-" * width for width in widths])
     return "".join(f"| {' | '.join(map(str.ljust, row, widths))} |\n" for row in rows)
@@ -24,8 +28,8 @@ def render_table(outcomes: list[Outcome]) -> str:
 
 def render_plot(outcomes: list[Outcome], kills: list[float]) -> str:
     """Acknowledged orders rise above the axis, and failed ones hang below it, each in the second of its answer."""
-    start = outcomes[0].began
-    seconds = int(outcomes[-1].ended - start) + 1
+    start = outcomes[0].span.began
+    seconds = int(outcomes[-1].span.ended - start) + 1
     counts = Counter((order.sides.get("db", "failed"), int(order.at - start)) for one in outcomes for order in one.orders)
     highest = max(count for (kind, _), count in counts.items() if kind != "failed")
     scale = (BOTTOM - TOP) / highest
@@ -44,12 +48,12 @@ def render_plot(outcomes: list[Outcome], kills: list[float]) -> str:
         steps = "".join(f"V{BOTTOM + counts[kind, second] * unit:.0f}H{x(second + 1)}" for second in range(seconds))
         parts.append(f'<path d="M{LEFT} {BOTTOM}{steps}V{BOTTOM}z" fill="{color}"/>')
     for number, one in enumerate(outcomes):
-        left, y = x(one.began - start), 46 + number % 3 * 14
+        left, y = x(one.span.began - start), 46 + number % 3 * 14
         parts.append(f'<path d="M{left} {y - 11}V{floor}" stroke="#999"/><text x="{left + 3}" y="{y}">{one.event.name}</text>')
     parts += [f'<text x="{x(kill - start)}" y="{TOP - 6}" text-anchor="middle">×</text>' for kill in kills]
     parts += [f'<text x="{x(second)}" y="{floor + 16}" text-anchor="middle">{second // 60} min</text>' for second in range(0, seconds, 60)]
     parts.append(f'<text x="{LEFT}" y="20" font-weight="bold">Orders per second</text><text x="840" y="20">× leader killed</text>')
-    for left, label, color in zip((520, 640, 760), ("stored in east", "stored in west", "failed"), COLORS.values()):
+    for left, label, color in zip((400, 520, 640, 760), ("stored in east", "stored in west", "stored in north", "failed"), COLORS.values()):
         parts.append(f'<rect x="{left}" y="11" width="10" height="10" fill="{color}"/><text x="{left + 14}" y="20">{label}</text>')
     frame = f'viewBox="0 0 {LEFT + WIDTH + 20} {floor + 26}" font-family="sans-serif" font-size="12"'
     return "\n".join([f'<svg xmlns="http://www.w3.org/2000/svg" {frame}>', *parts, "</svg>\n"])

@@ -4,23 +4,25 @@ from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import pairwise
-from typing import Literal, NamedTuple
+from typing import NamedTuple
 
 from lab.system import Json
 
 STORES = ("db", "cache")
-MAX_UNPAGED_S = 30
+# Baton pages after 30 s, and the message may need a new leader.
+MAX_UNPAGED_S = 45
+# The canary asks once a second, and the probe needs two seconds to give a silent host up.
+MAX_DISAGREEMENT_S = 5
 
 
 class Event(NamedTuple):
     name: str
-    old: str
-    new: str
-    cut: Literal["power", "network"] | None = None
+    # How often each store may be promoted. With 0, no order may fail. With 1, a new primary must refuse no write.
+    promotions: int | None = None
 
 
 class Write(NamedTuple):
-    """An order, or a write of a witness. It was answered `at`."""
+    """An order, or a write of a probe or a witness. It was answered `at`."""
 
     item: str
     sent: float
@@ -29,71 +31,109 @@ class Write(NamedTuple):
     error: str | None = None
 
 
+class Span(NamedTuple):
+    began: float
+    ended: float
+
+    def seconds(self) -> float:
+        return self.ended - self.began
+
+    def overlaps(self, other: "Span") -> bool:
+        return self.began < other.ended and other.began < self.ended
+
+
+class Promotion(NamedTuple):
+    store: str
+    side: str
+    run_began: float
+    # An unknown loss announces nothing.
+    announced_s: float
+
+
 @dataclass
 class Outcome:
     event: Event
-    began: float
-    ended: float
+    span: Span
+    # By store, when the event began.
+    primaries: dict[str, str]
     orders: list[Write]
+    probed: list[Write]
     witnessed: list[Write]
     # By store: the acknowledged writes that it lacks since this event, however old they are.
     lost: dict[str, list[Write]]
-    promotions: list[Json]
-    pages: list[float]
+    promotions: list[Promotion]
+    new_timelines: int
+    # By store: the outages that Baton has recorded.
+    receipts: dict[str, list[Span]]
+    pages: list[Json]
     ledger: list[str]
     load: float
 
-    def gaps(self) -> list[tuple[float, float]]:
-        return list(pairwise(sorted([self.began, self.ended, *(order.at for order in self.orders if not order.error)])))
+    def gaps(self, writes: list[Write]) -> list[Span]:
+        return [Span(*ends) for ends in pairwise(sorted([*self.span, *(write.at for write in writes if not write.error)]))]
+
+    def store_gaps(self, store: str) -> list[Span]:
+        return self.gaps([write for write in self.probed if store in write.sides])
 
     def errors(self) -> int:
         return sum(bool(order.error) for order in self.orders)
 
     def lost_s(self, store: str) -> float:
-        """The time that the lost writes certainly span."""
-        lost = self.lost[store]
-        return max(0, max(write.sent for write in lost) - min(write.at for write in lost)) if lost else 0
+        """The time that the lost writes span. Pauses between them do not count, because two failovers can each lose some."""
+        lost = sorted(self.lost[store], key=lambda write: write.at)
+        return sum(step for first, second in pairwise(lost) if (step := second.at - first.at) < 1)
 
     def announced_s(self, store: str) -> float:
-        """Only a side that is cut off gets the larger of Baton's two bounds. An unknown loss announces nothing."""
-        bound = "loss_if_writing_ms" if self.event.cut == "network" else "loss_ms"
-        return float(sum(one[bound] or 0 for one in self.promotions if one["data"] == store)) / 1000
+        return sum(one.announced_s for one in self.promotions if one.store == store)
 
-    def acknowledged(self, store: str) -> list[Write]:
-        # Not the orders: their answers wait for the other store, so their times say little about this one.
-        return [write for write in self.witnessed if store in write.sides and not write.error]
+    def late_writes(self, store: str) -> list[Write]:
+        """Only a promotion lets another side write. Not the orders: their answers wait for the other store."""
+        primary, late = self.primaries[store], []
+        unused = [one for one in self.promotions if one.store == store]
+        for write in sorted((write for write in self.witnessed if store in write.sides and not write.error), key=lambda write: write.at):
+            if write.sides[store] == primary:
+                continue
+            if reason := next((one for one in unused if one.side == write.sides[store] and one.run_began < write.at), None):
+                primary, unused = reason.side, [one for one in unused if one.run_began > reason.run_began]
+            else:
+                late.append(write)
+        return late
 
-    def taken_over(self, store: str) -> float:
-        if self.event.old == self.event.new:
-            return self.began
-        writes = self.acknowledged(store) + self.orders
-        return min((write.at for write in writes if write.sides.get(store) == self.event.new), default=self.ended)
+    def refusals(self, store: str) -> list[Write]:
+        """The writes that the last primary has refused to its witness, after it had begun to serve."""
+        own = [write for write in self.witnessed if store in write.sides]
+        last = max((write for write in own if not write.error), key=lambda write: write.at).sides
+        first = min(write.at for write in own if write.sides == last and not write.error)
+        return [write for write in own if write.sides == last and write.error and write.sent > first]
 
-    def late_writes(self, store: str) -> int:
-        first = self.taken_over(store)
-        late = [write for write in self.acknowledged(store) if write.at > first]
-        late += [order for order in self.orders if order.sent > first and not order.error]
-        return sum(write.sides[store] != self.event.new for write in late)
+    def disagreements(self, store: str) -> Iterator[str]:
+        """Compares the time in which the probe could not write with Baton's receipts, wherever either saw an outage."""
+        gaps, receipts = [gap for gap in self.store_gaps(store) if gap.seconds() > 1], self.receipts[store]
+        for span in [*gaps, *receipts]:
+            near = [[one for one in seen if one.overlaps(span)] for seen in (gaps, receipts)]
+            around = Span(min(one.began for one in near[0] + near[1] + [span]), max(one.ended for one in near[0] + near[1] + [span]))
+            counted, stated = (sum(one.seconds() for one in seen if one.overlaps(around)) for seen in (gaps, receipts))
+            if abs(counted - stated) > MAX_DISAGREEMENT_S:
+                yield f"a wrong receipt: {store} took no write for {counted:.1f} s from {around.began:.0f}, and Baton says {stated:.1f} s"
 
     def harms(self) -> Iterator[str]:
-        event = self.event
+        allowed = self.event.promotions
         for store in STORES:
-            if {write.sides.get(store) for write in self.witnessed} - {None} != {"east", "west"}:
+            promotions = sum(one.store == store for one in self.promotions)
+            if not {write.sides.get(store) for write in self.witnessed} >= {"east", "west"}:
                 yield f"no verdict: {store} lacks a witness"
             if late := self.late_writes(store):
-                yield f"two writers: the old side of {store} acknowledged {late} writes after the first of {event.new}"
+                yield f"two writers: {store} acknowledged {len(late)} writes on a side that was not the primary, such as {late[0]}"
             if self.lost[store] and self.lost_s(store) >= self.announced_s(store):
                 yield f"an unannounced loss: {store} lost {len(self.lost[store])} writes of {self.lost_s(store):.2f} s, and Baton announced {self.announced_s(store):.2f} s"
-            first = self.taken_over(store)
-            if refused := [write for write in self.witnessed if write.error and write.sent > first and write.sides.get(store) == event.new]:
-                yield f"a healthy side stopped: {store} in {event.new} refused {len(refused)} writes: {refused[0].error}"
-            if sum(one["data"] == store for one in self.promotions) > (event.old != event.new):
+            if allowed in (0, 1) and (refused := self.refusals(store)):
+                yield f"a healthy side stopped: {store} refused {len(refused)} writes, such as {refused[0]}"
+            if allowed is not None and promotions > allowed or store == "db" and self.new_timelines > promotions:
                 yield f"a repeated step: {store} was promoted more often than it had to move"
-        if event.old == event.new and self.errors():
+            yield from dict.fromkeys(self.disagreements(store))
+        if allowed == 0 and self.errors():
             yield f"a healthy side stopped: {self.errors()} orders failed, although nothing had to move"
         yield from (f"a repeated step: {line}" for line, count in Counter(self.ledger).items() if count > 1)
-        if event.cut and not self.pages:
-            yield f"an outage without a page: {event.old} was lost"
-        for began, ended in self.gaps():
-            if ended - began > MAX_UNPAGED_S and not any(began <= page <= ended for page in self.pages):
-                yield f"an outage without a page: no order for {ended - began:.1f} s"
+        for gap in self.gaps(self.orders):
+            if gap.seconds() > MAX_UNPAGED_S and not any(gap.began <= page["at"] <= self.span.ended for page in self.pages):
+                yield f"an outage without a page: no order for {gap.seconds():.1f} s"

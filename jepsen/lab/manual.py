@@ -57,6 +57,11 @@ class Administrator:
         host.do("\n".join(re.findall(r"#   (.*)", override)))
 
 
+def run_agent_as_root(host: Host) -> None:
+    host.write("/etc/systemd/system/baton-agent.service.d/root.conf", "[Service]\nUser=root\nGroup=root\n")
+    host.do("systemctl daemon-reload")
+
+
 def require_keeper(host: Host, unit: str, service: str) -> None:
     """Installs the lines of the manual that keep a server from starting without its keeper."""
     lines = host.do(f"sed -n '/\\[Unit]/,/ExecStartPre/s/^ *//p' {MANUAL}/leases.md")
@@ -64,13 +69,17 @@ def require_keeper(host: Host, unit: str, service: str) -> None:
     host.do("systemctl daemon-reload")
 
 
+def allow_replication(host: Host) -> None:
+    host.do(f"""pg_conftool set listen_addresses '*'
+        echo 'host all,replication all 10.0.0.0/16 scram-sha-256' >> /etc/postgresql/15/main/pg_hba.conf
+        echo '*:*:*:copier:{PASSWORD}' | install -m 600 -o postgres /dev/stdin ~postgres/.pgpass""")
+
+
 def start_postgres(primary: Host, standby: Host) -> None:
     """A pair with the table `orders`."""
     for host in (primary, standby):
-        host.do(f"""pg_conftool set listen_addresses '*'
-            echo 'host all,replication all 10.0.0.0/16 scram-sha-256' >> /etc/postgresql/15/main/pg_hba.conf
-            echo '*:*:*:copier:{PASSWORD}' | install -m 600 -o postgres /dev/stdin ~postgres/.pgpass
-            systemctl restart {UNIT}""")
+        allow_replication(host)
+        host.do(f"systemctl restart {UNIT}")
     roles = f"ALTER ROLE postgres PASSWORD '{PASSWORD}'; CREATE ROLE copier LOGIN REPLICATION PASSWORD '{PASSWORD}'"
     primary.do(f'runuser -u postgres -- psql -c "{roles}; CREATE TABLE orders (item text PRIMARY KEY)"')
     standby.do(f"""systemctl stop {UNIT}; rm -r {DATA}

@@ -3,7 +3,7 @@ rebuild, a move back, and a new disk. Then keepers are added, and the power is c
 """
 
 from lab.host import NEEDS, Host, room_for_hosts
-from lab.manual import DATA, KIT_VALUES, PASSWORD, UNIT, Administrator, require_keeper, start_postgres
+from lab.manual import DATA, KIT_VALUES, PASSWORD, UNIT, Administrator, require_keeper, run_agent_as_root, start_postgres
 from lab.system import PROJECT, run, wait_for
 from lab.world import ADDRESS, PROGRAMS, REGIONS, ROOT, World
 from trials.trial import Group
@@ -31,8 +31,7 @@ def place_order(client: Host, orders: list[str], item: str) -> None:
 def start_with_root_agents(admin: Administrator, hosts: list[Host]) -> None:
     admin.start_cluster(*hosts)
     for host in hosts[:2]:
-        host.write("/etc/systemd/system/baton-agent.service.d/root.conf", "[Service]\nUser=root\nGroup=root\n")
-        host.do("systemctl daemon-reload")
+        run_agent_as_root(host)
     for host in hosts:
         admin.start_agent(host)
 

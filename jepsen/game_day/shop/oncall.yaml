@@ -6,4 +6,4 @@ spec:
   http:
     method: POST
     url: http://10.0.3.5:8001/
-    json: {event: "${params.event}", reason: "${params.reason}"}
+    json: {event: "${params.event}", reason: "${params.reason}", next: "${params.next}"}

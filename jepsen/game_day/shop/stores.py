@@ -1,7 +1,8 @@
-"""Connections to one side of the shop's two stores. Each lasts until an error, and gives a silent host up after two seconds."""
+"""Connections to the shop's two stores. Each lasts until an error, and gives a silent host up after two seconds."""
 
 import os
 import socket
+import threading
 from typing import Any
 
 import psycopg2  # type: ignore
@@ -34,3 +35,28 @@ class Cache:
 
 
 STORES: dict[str, type[Database | Cache]] = {"db": Database, "cache": Cache}
+SIDES = {"db": ["east", "west", "north"], "cache": ["east", "west"]}
+
+
+class AnySide:
+    """Stays with a side until that fails, as drivers with a list of hosts do."""
+
+    def __init__(self, store: str) -> None:
+        self.sides = [STORES[store](side) for side in SIDES[store]]
+        self.lock = threading.Lock()
+
+    def add(self, item: str) -> str | None:
+        """The side that has taken the item."""
+        if not self.lock.acquire(timeout=4):
+            return None
+        try:
+            # The first connection may only be stale, so its side gets a second try.
+            for _ in range(len(self.sides) + 1):
+                try:
+                    self.sides[0].add(item)
+                    return self.sides[0].side
+                except ERRORS:
+                    self.sides.append(self.sides.pop(0))
+            return None
+        finally:
+            self.lock.release()

@@ -5,7 +5,7 @@ import threading
 import time
 
 from record import record
-from stores import ERRORS, STORES
+from stores import ERRORS, SIDES, STORES
 
 
 def write(name: str, side: str) -> None:
@@ -22,4 +22,5 @@ def write(name: str, side: str) -> None:
 
 
 for name in STORES:
-    threading.Thread(target=write, args=(name, os.environ["REGION"])).start()
+    if os.environ["REGION"] in SIDES[name]:
+        threading.Thread(target=write, args=(name, os.environ["REGION"])).start()

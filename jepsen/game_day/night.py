@@ -1,0 +1,94 @@
+"""Random faults that overlap, with a delay between the regions, and without a person."""
+
+import itertools
+import random
+import time
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+
+from game_day.desk import Desk
+from game_day.events import Schedule, preparations
+from game_day.verdict import Event
+from lab.delay import delay_packets
+from lab.host import Host
+from lab.system import Failure
+
+ONE_WAY_MS = 15
+UNITS = ["baton-server", "baton-agent", "baton-keeper"]
+# Each is a command that causes a fault on a host, and one that ends it.
+FAULTS = {
+    **{f"kill {unit}": (f"systemctl kill --signal KILL --kill-whom main {unit}", "") for unit in UNITS},
+    **{f"freeze {unit}": tuple(f"systemctl kill --signal {signal} --kill-whom main {unit}" for signal in ("STOP", "CONT")) for unit in UNITS},
+    **{f"kill {name}": (f"pkill -KILL -x {name}", "") for name in ("postgres", "redis-server")},
+    **{f"freeze {name}": (f"pkill -STOP -x {name}", f"pkill -CONT -x {name}") for name in ("postgres", "redis-server")},
+    "flush the firewall": ("", ""),
+    "stop the web server": ("systemctl stop shop@web", "systemctl start shop@web"),
+}
+# These strike a whole region. North has the client, so it never suffers them.
+OUTAGES = ["power cut", "network cut"]
+
+
+def strike(fault: str, host: Host) -> Callable[[], object]:
+    """Causes a fault, and returns its repair."""
+    world = host.world
+
+    def attempt(command: str) -> None:
+        if host.name not in world.off:
+            try:
+                host.do(command)
+            except Failure:
+                print(f"  nothing to do in {host.name}: {command}")
+
+    if fault == "power cut":
+        world.power_off(host.name)
+        return host.boot
+    if fault == "network cut":
+        world.cut(host.name)
+        return partial(world.heal, host.name)
+    if fault == "flush the firewall":
+        world.reload_firewall(host.name)
+    cause, repair = FAULTS[fault]
+    attempt(cause)
+    return partial(attempt, repair)
+
+
+def play_round(desk: Desk, chance: random.Random) -> None:
+    """Two or three faults begin within twenty seconds. The first one strikes a primary."""
+    primary = desk.host(desk.primaries()[chance.choice(["db", "cache"])])
+    began, moments = time.monotonic(), list[tuple[float, str, Host]]()
+    for number in range(chance.randint(2, 3)):
+        host = chance.choice(desk.hosts) if number else primary
+        has_outage = host is desk.north or any(fault in OUTAGES and other is host for _, fault, other in moments)
+        faults = [fault for fault in FAULTS if host is not desk.north or "redis" not in fault and "web" not in fault]
+        fault = chance.choice(OUTAGES if not has_outage and chance.random() < 0.4 else faults)
+        moments.append((chance.uniform(0, 20) if number else 0, fault, host))
+    pending: list[tuple[float, str, Callable[[], object]]] = []
+
+    def cause(at: float, fault: str, host: Host) -> None:
+        pending.append((at + chance.uniform(5, 40), f"end of: {fault} in {host.name}", strike(fault, host)))
+
+    pending += [(at, f"{fault} in {host.name}", partial(cause, at, fault, host)) for at, fault, host in moments]
+    while pending:
+        pending.remove(first := min(pending, key=lambda one: one[0]))
+        at, name, act = first
+        time.sleep(max(0, began + at - time.monotonic()))
+        print(f"  at {time.monotonic():.0f}, {name}")
+        act()
+
+
+def print_sizes(desk: Desk) -> None:
+    for host in desk.hosts:
+        memory = [host.do(f"ps -o rss= -p $(systemctl show -p MainPID --value {unit})").strip() for unit in UNITS]
+        disk = host.do("du -sk /var/lib/baton /var/lib/baton-agent /var/lib/baton-keeper | cut -f 1").split()
+        print(f"  {host.name}, in KiB of coordinator, agent and keeper: memory {' '.join(memory)}, disk {' '.join(disk)}")
+
+
+def night(minutes: float, seed: int, package: Path, desk: Desk) -> Schedule:
+    yield from preparations(package, desk)
+    delay_packets(ONE_WAY_MS)
+    end = time.monotonic() + 60 * minutes
+    for number in itertools.takewhile(lambda _: time.monotonic() < end, itertools.count(seed)):
+        print_sizes(desk)
+        yield Event(f"seed {number}"), partial(play_round, desk, random.Random(number))
+    print_sizes(desk)

@@ -1,0 +1,9 @@
+apiVersion: baton/v1
+kind: Service
+metadata: {name: cache, owner: sre}
+spec:
+  uses: redis
+  failover: automatic
+  sides:
+    - {region: east, agent: east-1, host: 10.0.1.5}
+    - {region: west, agent: west-1, host: 10.0.2.5}
