@@ -72,8 +72,16 @@ pub(crate) fn find(facts: &Facts<'_>) -> Vec<Finding> {
     all
 }
 
+/// The command that moves traffic `--to` or `--from` a side. It needs an agent, so that comes first.
+fn shift(Side { facts, region, .. }: Side<'_>, flag: &str) -> String {
+    match facts.service.runner(region) {
+        Some(_) => format!("baton service move {} {flag} {region}", facts.service.name),
+        None => facts.service.remedy(region, Obstacle::NoAgent),
+    }
+}
+
 fn admit(side: Side<'_>) -> String {
-    format!("baton service move {} --to {}", side.facts.service.name, side.region)
+    shift(side, "--to")
 }
 
 /// The command that helps if no side can take over the traffic of a sick one.
@@ -120,7 +128,7 @@ fn share(side: Side<'_>) -> Option<Finding> {
             match side.has_relief() {
                 true => {
                     let asks = side.is_sick() && !facts.service.file.is_automatic;
-                    finding(asks || is_late, text, format!("baton service move {name} --from {region}"))
+                    finding(asks || is_late, text, shift(side, "--from"))
                 }
                 false => finding(
                     is_late,
