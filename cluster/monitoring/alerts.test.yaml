@@ -296,7 +296,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, service: shop}
             exp_annotations:
-              summary: "Service shop is outside of its limits, or Baton does not know where it is active."
+              summary: "Service shop has had a problem for five minutes."
               action: "`baton service show shop` has the cause."
               runbook_url: "file:///usr/share/doc/baton/cluster/runbooks/alerts.md#batonservicehasproblems"
   - name: one lease stays untimed, and another is so only until its rebuild
@@ -340,7 +340,7 @@ tests:
           - exp_labels: {severity: ticket}
             exp_annotations:
               summary: "The leader changed more than six times in an hour."
-              action: "Compare the round trips between regions with `--profile`, and look for overloaded disks."
+              action: "Compare the round trips between regions with `--distance`, and look for overloaded disks."
               runbook_url: "file:///usr/share/doc/baton/cluster/runbooks/alerts.md#batonchangesleadersoften"
   - name: nothing is wrong
     interval: 10s

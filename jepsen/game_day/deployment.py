@@ -10,6 +10,7 @@ from lab.manual import DATA, KIT_VALUES, PASSWORD, UNIT, allow_replication, requ
 from lab.system import FIXTURES, wait_for
 from lab.world import ADDRESS
 
+PLAIN_BACKEND = "backend web\n  default-server check inter 500ms weight 100\n"
 BALANCER = f"{ADDRESS['north']}:9999"
 
 
@@ -26,7 +27,7 @@ def install(desk: Desk, package: Path) -> None:
     for host in desk.sides:
         host.do("systemctl disable --now haproxy; systemctl enable --now shop@web shop@witness")
     desk.north.do("cp /etc/haproxy/haproxy.cfg debian.cfg")
-    configure_balancer(desk, "backend web\n  default-server check inter 500ms weight 100\n")
+    configure_balancer(desk, PLAIN_BACKEND)
 
     desk.start_cluster(*desk.hosts)
     run_agent_as_root(desk.north)
@@ -84,6 +85,7 @@ def convert(desk: Desk) -> None:
         host.do("systemctl restart baton-agent")
     desk.north.do("rm -r recovery; mkdir recovery; cp /opt/shop/*.yaml /opt/shop/managed/* recovery")
     desk.baton("apply --set shop --prune recovery")
+    configure_balancer(desk, PLAIN_BACKEND)
     desk.kill_leader()
 
 

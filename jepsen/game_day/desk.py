@@ -23,6 +23,7 @@ class Desk(Administrator):
         self.east, self.west, self.north = self.hosts = east, west, north
         self.sides = east, west
         self.kills: list[float] = []
+        self.may_discard = False
 
     def host(self, region: str) -> Host:
         return next(host for host in self.hosts if host.name == region)
@@ -78,12 +79,16 @@ class Desk(Administrator):
         wait_for("all coordinators", is_complete)
 
     def await_health(self) -> None:
-        """Waits until the stores could fail over again. Nobody answers a question meanwhile."""
+        """Waits until the stores could fail over again. Nobody answers a question meanwhile, unless `may_discard` is set."""
 
         def is_well() -> bool:
             services = {one["name"]: one for one in self.ask("status")["services"]}
             # The warning after three failovers lasts for ten minutes.
             problems = [problem for store in STORES for problem in services[store]["problems"] if not problem["next"].startswith("baton run list")]
+            for problem in problems:
+                if self.may_discard and problem["next"].startswith("baton service discard"):
+                    print(f"  a person was needed: {problem['what']}")
+                    self.baton(problem["next"].removeprefix("baton ").replace("…", "not acknowledged"))
             if problems:
                 raise Failure("; ".join(problem["what"] for problem in problems))
             return not any(one["work"] for one in services.values())

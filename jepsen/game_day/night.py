@@ -87,6 +87,8 @@ def print_sizes(desk: Desk) -> None:
 def night(minutes: float, seed: int, package: Path, desk: Desk) -> Schedule:
     yield from preparations(package, desk)
     delay_packets(ONE_WAY_MS)
+    # A frozen primary that wakes up commits requests from before its fence. The verdict shows whether a client got an answer to one.
+    desk.may_discard = True
     end = time.monotonic() + 60 * minutes
     for number in itertools.takewhile(lambda _: time.monotonic() < end, itertools.count(seed)):
         print_sizes(desk)

@@ -129,5 +129,14 @@ pub(crate) fn failure_message(report: &Report) -> String {
 
 /// A message for the leader.
 pub(crate) fn one_line(message: &str) -> String {
-    message.chars().filter(|letter| !letter.is_control()).take(MAX_MESSAGE_CHARS).collect()
+    let plain = anstream::adapter::strip_str(message).flat_map(str::chars);
+    plain.filter(|letter| !letter.is_control()).take(MAX_MESSAGE_CHARS).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_message_loses_its_colours() {
+        assert_eq!(super::one_line("\u{1b}[1;31merror:\u{1b}[0m ü\n"), "error: ü");
+    }
 }

@@ -102,7 +102,7 @@ struct BenchArgs {
     /// How many of these share one connection; real agents have one each
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = at_least_one)]
     agents_a_connection: usize,
-    /// The coordinators' `--profile` in the part `wan`; by default, the one that fits each distance
+    /// The coordinators' `--distance` in the part `wan`; by default, the one that fits each distance
     #[arg(long, value_name = "NAME")]
     profile: Option<String>,
     /// The coordinators' `--config` in the part `wan`

@@ -55,7 +55,7 @@ impl Distance {
         self.measure_steps(bench, &cluster, report).await?;
         let elections = cluster.leader().await?.2.abs_diff(term) as f64;
         let row = Row::new(self.label("elections under load, with nobody dead"), "", elections);
-        report.add(row.target(Target::Within(0.0)).note(format!("--profile {}", self.profile)));
+        report.add(row.target(Target::Within(0.0)).note(format!("--distance {}", self.profile)));
         let kills = bench.kills.min(MAX_KILLS);
         let times = measure_takeovers(&mut cluster, kills).await?;
         drop(cluster);

@@ -144,7 +144,7 @@ pub(crate) struct MoveRequest {
     pub(crate) services: Option<Vec<String>>,
     /// The region that they leave.
     pub(crate) from: Option<String>,
-    /// The region that takes over; by default the first of each service that can.
+    /// The region that takes over; by default, for each service the one that loses least.
     pub(crate) to: Option<String>,
     /// Move them back to the `active` of their files.
     pub(crate) home: bool,

@@ -22,6 +22,8 @@ const MAX_IN_WINDOW: usize = 3;
 /// A writer that seems to serve is replaced after canaries in this many regions have failed for this long.
 const MIN_WITNESSES: usize = 2;
 const UNSERVED_MS: u64 = 15_000;
+/// The loss that Baton must assume when it replaces a writer that hangs, because that may still take writes.
+pub const HANG_LOSS_MS: u64 = UNSERVED_MS + 5000;
 
 pub(crate) struct Facts<'a> {
     pub(crate) state: &'a State,
@@ -120,6 +122,12 @@ impl<'a> Facts<'a> {
         let is_quiet =
             |writer: &SideState| self.now_ms > writer.committed_ms + 2 * self.service.file.interval_ms;
         self.canary.outage().is_some() && self.service.record.sides.get(self.writer).is_some_and(is_quiet)
+    }
+
+    /// Whether `status` counts commits itself, or a position has risen. Otherwise it may report a constant.
+    pub(crate) fn has_shown_a_commit(&self) -> bool {
+        let counts = |side: &SideState| side.status.as_ref().is_some_and(|status| status.committed.is_some());
+        self.service.record.sides.values().any(|side| side.committed_ms > 0 || counts(side))
     }
 
     /// The senders that were not served for long enough, while the writer was open and nobody committed.
@@ -230,17 +238,22 @@ impl<'a> Facts<'a> {
         &self.service.record.ended
     }
 
-    fn happens_often(&self, counts: impl Fn(&EndedTask) -> bool) -> bool {
-        let recent = self.ended().iter().filter(|one| self.now_ms < one.ended_ms + WINDOW_MS);
+    /// Whether three of these runs had ended within the ten minutes up to this time.
+    fn happens_often(&self, at_ms: u64, counts: impl Fn(&EndedTask) -> bool) -> bool {
+        let recent =
+            self.ended().iter().filter(|one| (one.ended_ms..one.ended_ms + WINDOW_MS).contains(&at_ms));
         recent.filter(|one| counts(one)).count() >= MAX_IN_WINDOW
     }
 
     /// Whether Baton has moved the service three times in ten minutes. One that is `beside` another only follows that.
     pub(crate) fn is_flapping(&self) -> bool {
-        self.service.file.beside.is_none()
-            && self.happens_often(|EndedTask { task, failure, .. }| {
-                task.job == Job::Move && task.is_automatic && task.from != task.side && failure.is_none()
-            })
+        self.service.file.beside.is_none() && self.happens_often(self.now_ms, is_failover)
+    }
+
+    /// Whether the failover before the last one was already the third in ten minutes.
+    pub(crate) fn has_flapped_before(&self) -> bool {
+        let before = self.ended().iter().rev().filter(|one| is_failover(one)).nth(1);
+        before.is_some_and(|before| self.happens_often(before.ended_ms, is_failover))
     }
 
     /// Whether the writer has had its chance: a minute, one start that failed, or three crashes in ten minutes.
@@ -257,7 +270,7 @@ impl<'a> Facts<'a> {
             || !is_restarting
                 && !self.is(self.writer, Role::Primary)
                 && ([Job::Start, Job::Move].into_iter().any(|job| self.has_just_failed(job, self.writer))
-                    || self.happens_often(is_restart))
+                    || self.happens_often(self.now_ms, is_restart))
     }
 
     pub(crate) fn is_running(&self, region: &str) -> bool {
@@ -315,4 +328,8 @@ impl<'a> Facts<'a> {
         let other = self.service.file.beside.as_ref().filter(|_| self.missing_need().is_none())?;
         self.regions().find(|region| self.state.serves_in(other, region))
     }
+}
+
+fn is_failover(EndedTask { task, failure, .. }: &EndedTask) -> bool {
+    task.job == Job::Move && task.is_automatic && task.from != task.side && failure.is_none()
 }

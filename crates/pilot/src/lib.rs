@@ -30,6 +30,7 @@ use baton_engine::{Stamp, State};
 
 pub use crate::clients::{Sample, client_news, senders};
 use crate::facts::Facts;
+pub use crate::facts::HANG_LOSS_MS;
 use crate::health::Judged;
 pub use crate::table::{ROWS, Row};
 pub use crate::traffic::{TRAFFIC_ROWS, risks_of_draining};

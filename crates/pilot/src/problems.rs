@@ -6,7 +6,7 @@ use baton_lease::Health as Ports;
 use baton_plan::duration::format;
 use baton_plan::managed::Job;
 
-use crate::facts::Facts;
+use crate::facts::{Facts, MINUTE_MS};
 use crate::traffic;
 
 /// How long Baton tries by itself before it calls a person.
@@ -17,6 +17,8 @@ const MAX_SILENCE_MS: u64 = 120_000;
 /// A job keeps failing after this many failures in a row, or after this many runs without a lasting effect.
 const MAX_FAILURES: usize = 4;
 const MAX_REPETITIONS: usize = 6;
+/// A position that has never risen is doubted after this time.
+const MAX_STILL_MS: u64 = 5 * MINUTE_MS;
 
 pub(crate) struct Finding {
     pub(crate) question: Question,
@@ -330,7 +332,7 @@ fn own_commits(facts: &Facts<'_>, region: &str) -> Option<Finding> {
             facts.writer
         )
     };
-    (side.standing == Standing::Diverged && !side.may_discard)
+    side.has_own_commits()
         .then(|| finding(true, text(), format!("baton service discard {name} {region} --reason \"…\"")))
 }
 
@@ -461,12 +463,22 @@ fn while_serving(facts: &Facts<'_>) -> Vec<Finding> {
     if facts.commits() == Some(Commits::Alone) {
         all.push(finding(false, format!("the commits of {name} wait for no copy"), show(facts)));
     }
+    if facts.has_data() && facts.age_ms(writer) >= MAX_STILL_MS && !facts.has_shown_a_commit() {
+        let text = format!(
+            "the `position` of {name} has never risen, so Baton would not notice that a copy lacks writes. Write something, or correct `status`"
+        );
+        all.push(finding(false, text, show(facts)));
+    }
     all.extend(unattended(facts));
     if facts.is_flapping() {
         let text = format!(
             "{name} has failed over three times in ten minutes. Until the first of them is ten minutes old, it moves only from a primary that is stopped, lost, closed or a standby"
         );
-        all.push(finding(true, text, format!("baton run list --plan {}", Job::Move.plan(name))));
+        all.push(finding(
+            !facts.has_flapped_before(),
+            text,
+            format!("baton run list --plan {}", Job::Move.plan(name)),
+        ));
     }
     all
 }

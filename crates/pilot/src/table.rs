@@ -329,7 +329,7 @@ fn follow(facts: &Facts<'_>, region: &str) -> Orders {
         |region: &str| service.record.sides.get(region).is_some_and(|side| side.standing == Standing::Copy);
     let is_next = is_copy(region)
         && service.record.tasks.values().any(|task| task.job == Job::Follow && is_copy(&task.side));
-    let is_allowed = (side.standing != Standing::Diverged || side.may_discard) && !is_successor && !is_next;
+    let is_allowed = !side.has_own_commits() && !is_successor && !is_next;
     let is_needed =
         facts.has_data() && facts.is_sound() && !service.follows(region) && service.has_keeper(region);
     if is_needed && has_waited && is_allowed { run(facts, Job::Follow, region) } else { None }

@@ -201,6 +201,31 @@ fn long_random_stories_keep_all_laws() {
 }
 
 #[test]
+fn a_position_that_never_rises_is_a_problem() {
+    for (setting, count) in [(Setting::Database, 0), (Setting::FixedPosition, 1)] {
+        let mut world = World::new(setting, &ROWS);
+        assert_eq!(world.decisions[0].problems, []);
+        world.wait(300_000);
+        let problems = &world.decisions[0].problems;
+        assert_eq!(problems.len(), count, "{problems:?}");
+        assert!(problems.iter().all(|problem| problem.what.contains("`position` of shop has never risen")));
+    }
+}
+
+#[test]
+fn only_the_third_failover_in_a_row_calls_a_person() {
+    let mut world = World::new(Setting::Database, &ROWS);
+    let after_failover = |primary| {
+        world.strike(Fault::PowerOff(primary));
+        world.wait(20_000);
+        world.strike(Fault::Repair(primary));
+        world.wait(60_000);
+        (world.decisions[0].problems.len(), world.decisions[0].question.is_some())
+    };
+    assert_eq!([0, 1, 0, 1].map(after_failover), [(0, false), (0, false), (1, true), (1, false)]);
+}
+
+#[test]
 fn every_row_is_needed() {
     let is_needed = |row: &Row| {
         let others = Vec::from_iter(ROWS.into_iter().filter(|other| other.name != row.name)).leak();

@@ -411,3 +411,15 @@ fn a_side_that_relapses_every_minute_returns_at_most_twice_in_ten_minutes() {
     let returns = &shop.sides[0].returns;
     assert!(returns.len() >= 3 && returns.windows(3).all(|three| three[2] > three[0] + 600), "{returns:?}");
 }
+
+#[test]
+fn a_side_is_not_returned_by_the_agent_of_a_sick_one() {
+    let mut shop = Shop::new(2, &TRAFFIC_ROWS);
+    shop.strike(Errors(0, 100));
+    shop.wait(MAX_HARM).unwrap();
+    shop.strike(Repair(0));
+    shop.strike(Errors(1, 100));
+    shop.wait(5).unwrap();
+    let service = shop.state.managed("shop", shop.stamp()).unwrap();
+    assert_eq!(service.runner(REGIONS[0]).unwrap().region, REGIONS[0]);
+}

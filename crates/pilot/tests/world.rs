@@ -44,6 +44,8 @@ pub(crate) enum Setting {
     SynchronousThree,
     /// As with Redis and MySQL: a primary starts as a standby, and `stop` only makes it one.
     Guarded,
+    /// `status` reports the same position, whatever clients write.
+    FixedPosition,
 }
 
 #[derive(Clone)]
@@ -388,6 +390,9 @@ impl World {
             outputs.insert("commits".into(), if server.awaits.is_empty() { "alone" } else { waiting }.into());
             let awaited = server.awaits.iter().map(|copy| REGIONS[*copy]).filter(|_| self.hosts.len() > 2);
             outputs.insert("awaits".into(), Vec::from_iter(awaited).join(","));
+        }
+        if self.setting == Setting::FixedPosition {
+            outputs.insert("position".into(), "7".into());
         }
         let answer = match name {
             "app" => Status::parse(

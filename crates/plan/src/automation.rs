@@ -267,7 +267,7 @@ pub struct TriggerLimits {
     pub per_day: u32,
     /// How many of its runs may be under way at the same time.
     pub at_once: u32,
-    /// It starts nothing while this percentage of the regions is silent, because the observers may be cut off.
+    /// It starts nothing while more than this percentage of the regions is silent, because the observers may be cut off.
     pub unless_silent_percent: u32,
     /// `after_ms` counts only from runs in which these parameters had the same values. Empty: from all runs.
     pub per: Since<3, Vec<String>>,

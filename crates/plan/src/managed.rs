@@ -193,6 +193,11 @@ impl ManagedSide {
         Some((host, self.values.get("port")?.parse().ok()?))
     }
 
+    /// Whether its commits wait for a copy.
+    pub fn is_synchronous(&self) -> bool {
+        self.values.get("synchronous").is_some_and(|value| value == "true")
+    }
+
     /// The command that starts its keeper.
     pub fn keeper_command(&self, service: &str) -> String {
         let [host, port] = ["host", "port"].map(|name| self.values.get(name).map_or("", String::as_str));

@@ -52,9 +52,14 @@ pub fn is_urgent(service: &Service) -> bool {
     service.needs_person || may_be_down(service)
 }
 
+/// A service with the worst health.
+pub fn worst(services: &[Service]) -> Option<&Service> {
+    services.iter().min_by_key(|service| (rank(service), !service.needs_person))
+}
+
 /// The worst health and the services that have it, as in `shop is down, and needs a person`. `None` without services.
 pub fn headline(services: &[Service]) -> Option<String> {
-    let worst = services.iter().map(rank).min()?;
+    let worst = rank(worst(services)?);
     let named = Vec::from_iter(services.iter().filter(|service| rank(service) == worst));
     let (health, one, several) = PHRASES[worst];
     let state = match (&named[..], named.len(), services.len()) {

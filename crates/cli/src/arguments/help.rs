@@ -159,6 +159,7 @@ mod tests {
             "baton lock list",
             "baton run start p --drill",
             "baton server --id 1 --region r --listen 127.0.0.1:1 --data-dir d --profile wan",
+            "baton keeper --data-dir d --region r --listen 127.0.0.1:1 --protect a=1 --servers s:1 --data-dir d",
         ] {
             command().try_get_matches_from(line.split(' ')).expect(line);
         }

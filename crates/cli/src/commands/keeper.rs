@@ -25,7 +25,8 @@ const MAX_NAME_BYTES: usize = 200;
 
 /// Flags of `baton keeper`.
 #[derive(Debug, clap::Args)]
-#[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
+// The package's unit has `--data-dir`, and so has the command that people copy into its flags.
+#[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true, args_override_self = true)]
 pub(crate) struct KeeperArgs {
     #[command(subcommand)]
     command: Option<Command>,

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use baton_client::view::{
     AgentStatus, ClusterStatus, Health, MoveList, MoveStatus, Region, RunSummary, Service, Time,
 };
-use baton_report::services::{headline, is_handled, is_urgent, may_be_down, sort};
+use baton_report::services::{headline, is_handled, is_urgent, sort, worst};
 use owo_colors::OwoColorize;
 use serde::Serialize;
 
@@ -159,11 +159,10 @@ fn render_service(service: &Service) -> String {
 
 impl Data for Summary {
     fn table(&self) -> String {
-        let worst = self.services.iter().find(|one| may_be_down(one)).or(self.services.first());
         let health = if self.cluster.leader.is_none() {
             Health::Down
         } else {
-            worst.map_or(Health::Paused, Service::health)
+            worst(&self.services).map_or(Health::Paused, Service::health)
         };
         let headline = format!("{}\n", self.headline.style(health_style(health).bold()));
         if self.cluster.leader.is_none() {

@@ -218,3 +218,18 @@ fn its_page_shows_an_outage_and_moves_and_pauses_it() {
     decide(&mut browser, "Resume", "web is serving");
     browser.assert_no_errors();
 }
+
+#[test]
+fn an_objective_that_a_hanging_primary_exceeds_gets_a_warning() {
+    let cluster = Cluster::start(&[], SHORT_LEASES);
+    for (keys, is_warned) in
+        [("rpo: 15s}", true), ("rpo: 20s}", false), ("rpo: 0s}, with: {synchronous: true}", false)]
+    {
+        let sides = "[{region: east, agent: e1, host: 10.0.1.7}, {region: west, agent: w1, host: 10.0.2.7}]";
+        let spec = format!("{{uses: postgres, failover: automatic, sides: {sides}, objectives: {{{keys}}}");
+        let file = format!("{{apiVersion: baton/v1, kind: Service, metadata: {{name: db}}, spec: {spec}}}");
+        std::fs::write(cluster.path("db.yaml"), file).expect("a file");
+        let applied = cluster.baton(&["apply", &cluster.file("db.yaml")]).success();
+        assert_eq!(applied.stderr.contains("a primary that hangs"), is_warned, "{}", applied.stderr);
+    }
+}

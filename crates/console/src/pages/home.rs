@@ -8,7 +8,7 @@ use baton_client::view::{
     StepStatus, Time,
 };
 use baton_client::{Client, Error, Search};
-use baton_report::services::{headline, may_be_down};
+use baton_report::services::{headline, worst};
 use futures::future::try_join_all;
 use maud::{Markup, html};
 use tokio::sync::watch;
@@ -159,13 +159,12 @@ impl Data {
             runs.active.runs.iter().filter(|run| run.needs_operator && !is_asking(run)).collect();
         let count = questions.len() + blocked.len() + moves::count_questions(&runs.moves);
         let is_stale = health.status.leader.is_none();
-        let worst = services.iter().find(|service| may_be_down(service)).or(services.first());
         let of_questions = (count > 0).then(|| format::count(count, "open question"));
         let (headline, badge) = match headline(services) {
             Some(_) if is_stale => {
                 ("Baton has no leader, and cannot tell how the services are".to_owned(), None)
             }
-            Some(headline) => (headline, worst.map(health_badge)),
+            Some(headline) => (headline, worst(services).map(health_badge)),
             None if outlook.services.is_none() && count == 0 => ("Waiting for the services".to_owned(), None),
             None => (of_questions.clone().unwrap_or_else(|| "No open questions".to_owned()), None),
         };

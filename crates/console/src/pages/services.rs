@@ -83,7 +83,7 @@ pub(super) fn render_troubles(services: &[Service], moving: &BTreeSet<&str>, clo
 
 /// Everything that a row shows, apart from names and sentences.
 #[derive(PartialEq)]
-struct Look {
+struct RowKey {
     health: Health,
     needs_person: bool,
     sides: Vec<Option<(Duty, String)>>,
@@ -91,18 +91,18 @@ struct Look {
 }
 
 /// Services, which are sorted, in their rows.
-fn rows<'a>(services: &'a [Service], regions: &[&str]) -> Vec<(Look, Vec<&'a Service>)> {
-    let mut rows = Vec::<(Look, Vec<_>)>::new();
+fn rows<'a>(services: &'a [Service], regions: &[&str]) -> Vec<(RowKey, Vec<&'a Service>)> {
+    let mut rows = Vec::<(RowKey, Vec<_>)>::new();
     for service in services {
-        let look = Look {
+        let key = RowKey {
             health: service.health(),
             needs_person: service.needs_person,
             sides: regions.iter().map(|region| describe_side(service, region)).collect(),
             readiness: service.if_lost.values().map(Readiness::of).min(),
         };
-        match rows.iter_mut().find(|(other, _)| *other == look && services.len() > MAX_SINGLE_ROWS) {
+        match rows.iter_mut().find(|(other, _)| *other == key && services.len() > MAX_SINGLE_ROWS) {
             Some((_, members)) => members.push(service),
-            None => rows.push((look, vec![service])),
+            None => rows.push((key, vec![service])),
         }
     }
     rows
@@ -126,7 +126,7 @@ pub(super) fn render(services: Option<&[Service]>, list: &RegionList) -> Part {
                 @for region in &regions { th class="region" { (render_region(region, services, list)) } }
                 th { @if services.iter().any(|one| !one.if_lost.is_empty()) { "Readiness" } }
             } }
-            tbody { @for (look, members) in rows(services, &regions) { (render_row(&look, &members, &regions)) } }
+            tbody { @for (key, members) in rows(services, &regions) { (render_row(&key, &members, &regions)) } }
         } }
     })
 }
@@ -148,7 +148,7 @@ fn render_region(name: &str, services: &[Service], list: &RegionList) -> Markup 
     }
 }
 
-fn render_row(look: &Look, members: &[&Service], regions: &[&str]) -> Markup {
+fn render_row(key: &RowKey, members: &[&Service], regions: &[&str]) -> Markup {
     let first = members[0];
     let has_side = |sides: &[Option<(Duty, String)>]| sides.iter().any(Option::is_some);
     let links = html! { @for (at, one) in members.iter().enumerate() { @if at > 0 { ", " } (service_link(&one.name)) } };
@@ -162,13 +162,13 @@ fn render_row(look: &Look, members: &[&Service], regions: &[&str]) -> Markup {
                 (health_badge(first))
                 @if let Some(problem) = first.problems.first() { br; small { (prose(&format::shorten(&problem.what, 120))) } }
             }
-            @for (at, (region, side)) in regions.iter().zip(&look.sides).enumerate() {
-                td.side.to-left[has_side(&look.sides[..at]) && has_side(&look.sides[at..])]
-                    .to-right[has_side(&look.sides[..=at]) && has_side(&look.sides[at + 1..])] data-label=(region) {
+            @for (at, (region, side)) in regions.iter().zip(&key.sides).enumerate() {
+                td.side.to-left[has_side(&key.sides[..at]) && has_side(&key.sides[at..])]
+                    .to-right[has_side(&key.sides[..=at]) && has_side(&key.sides[at + 1..])] data-label=(region) {
                     @if let Some((duty, word)) = side { span.pill.serves[*duty == Duty::Serves] { (duty_badge(*duty, word)) } }
                 }
             }
-            td class="short" data-label="Readiness" { @if let Some(readiness) = look.readiness { (readiness.badge("")) } }
+            td class="short" data-label="Readiness" { @if let Some(readiness) = key.readiness { (readiness.badge("")) } }
         }
     }
 }

@@ -185,6 +185,11 @@ impl SideState {
         self.asked_ms > self.changed_ms && !self.is_hidden()
     }
 
+    /// Whether it may have commits that only a person can discard.
+    pub fn has_own_commits(&self) -> bool {
+        self.standing == Standing::Diverged && !self.may_discard
+    }
+
     /// Its position in its last answer.
     pub fn position(&self) -> Option<u64> {
         self.status.as_ref()?.position

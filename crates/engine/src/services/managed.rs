@@ -229,11 +229,13 @@ impl<'a> ManagedService<'a> {
         }
     }
 
-    /// The side whose agent changes the share of a side. Another one is preferred, because that side may have just died.
+    /// The side whose agent changes the share of a side. A sick side may have died, and so may the one whose share changes.
     pub fn runner(&self, region: &str) -> Option<&'a ManagedSide> {
         self.file.sides.iter().filter(|side| self.has_agent(&side.region)).max_by_key(|side| {
             let record = self.record.sides.get(&side.region);
-            record.map(|own| (own.failure.is_none(), side.region != region, own.answered_ms))
+            record.map(|own| {
+                (own.failure.is_none(), !own.share.is_sick, side.region != region, own.answered_ms)
+            })
         })
     }
 

@@ -15,7 +15,7 @@ use crate::problems::{
     unattended,
 };
 
-/// A side that was drained this often within an hour calls a person.
+/// A side that was drained this often within an hour calls a person, once.
 const MAX_DRAINS: usize = 3;
 
 /// Whether some clients are served. `None` if Baton cannot tell.
@@ -67,7 +67,10 @@ pub(crate) fn find(facts: &Facts<'_>) -> Vec<Finding> {
             .map(|warning| finding(false, format!("`status` of {name} warns: {warning}"), show(facts))),
     );
     let unexplained = facts.canary.on(|region| facts.canary.failure_on(region).is_none());
-    all.extend(unexplained.findings(0, facts.now_ms).into_iter().chain(facts.canary.absence(facts.state)));
+    let judged_ms = sides(facts).map(|side| side.share.judged_ms).max().unwrap_or(0);
+    all.extend(
+        unexplained.findings(judged_ms, facts.now_ms).into_iter().chain(facts.canary.absence(facts.state)),
+    );
     all.extend(unattended(facts));
     all
 }
@@ -118,12 +121,12 @@ fn share(side: Side<'_>) -> Option<Finding> {
             let text = format!(
                 "Baton has drained {name} in {region}{often}: {why}. It returns after {probation} without a fault"
             );
-            finding(drains >= MAX_DRAINS, text, show(facts))
+            finding(drains == MAX_DRAINS, text, show(facts))
         }
         (_, Some(symptom)) => {
             let (text, is_late) = (
                 format!("{name} is sick in {region}: {symptom}"),
-                side.judged_for_ms().min(facts.needs_served_for_ms()) >= PATIENCE_MS,
+                side.is_sick() && side.judged_for_ms().min(facts.needs_served_for_ms()) >= PATIENCE_MS,
             );
             match side.has_relief() {
                 true => {

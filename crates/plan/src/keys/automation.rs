@@ -118,7 +118,7 @@ pub(crate) static HOLD: Object = Object {
         key(
             "unlessSilent",
             Text,
-            "It starts nothing while this share of the regions is silent, because the observers themselves may be cut off. Default: 50%.",
+            "It starts nothing while more than this share of the regions is silent, because the observers themselves may be cut off. Default: 50%.",
         ),
     ],
 };

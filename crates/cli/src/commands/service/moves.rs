@@ -28,7 +28,7 @@ pub(crate) struct MoveArgs {
     /// The region that they leave, or all regions of a site
     #[arg(long, value_name = "REGION,…", group = "direction")]
     from: Vec<String>,
-    /// The region that takes over [default: the first of each service's regions that can]
+    /// The region that takes over [default: for each service, the one that loses least]
     #[arg(long, value_name = "REGION", group = "direction")]
     to: Option<String>,
     /// Move them back to the `active` of their files

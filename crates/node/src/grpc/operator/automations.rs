@@ -15,6 +15,7 @@ use baton_engine::plans::document::{DocumentId, DocumentKind};
 use baton_engine::{Answer, Command, State};
 use baton_identity::accept::Caller;
 use baton_identity::invitation::digest_of;
+use baton_pilot::HANG_LOSS_MS;
 use baton_plan::Automation;
 use baton_plan::automation::NotificationEvent;
 use baton_plan::automation::{Kind, When};
@@ -490,6 +491,16 @@ pub(super) fn managed_warnings(state: &State, name: &str) -> Vec<String> {
         if service.file.has_data() && !service.has_keeper(region) {
             warnings.push(format!("the host in {region} needs a keeper: {}", side.keeper_command(name)));
         }
+    }
+    let file = service.file;
+    if file.is_automatic
+        && !file.sides.iter().all(ManagedSide::is_synchronous)
+        && file.rpo_ms.is_some_and(|ms| ms < HANG_LOSS_MS)
+    {
+        let least = baton_plan::duration::format(HANG_LOSS_MS);
+        warnings.push(format!(
+            "with an `rpo` below {least}, Baton asks a person before it replaces a primary that hangs"
+        ));
     }
     warnings.extend(state.leftovers(name).into_iter().map(|id| {
         let command = id.kind.automation().map_or("plan", Kind::command);

@@ -3,7 +3,7 @@
 use baton_api as api;
 use baton_engine::RegionStatus;
 use baton_engine::State;
-use baton_engine::managed::{Role, Standing};
+use baton_engine::managed::{Role, SideState};
 use baton_engine::services::ManagedService;
 use baton_lease::Lease;
 use baton_plan::managed::ManagedSide;
@@ -88,11 +88,7 @@ fn side(service: &ManagedService<'_>, side: &ManagedSide) -> api::ManagedSideVie
             .unwrap_or_default(),
         may_take_over: side.may_take_over,
         unfenced: service.unfenced(region).filter(|_| service.file.has_data()).unwrap_or_default().to_owned(),
-        has_own_commits: service
-            .record
-            .sides
-            .get(region)
-            .is_some_and(|side| side.standing == Standing::Diverged && !side.may_discard),
+        has_own_commits: service.record.sides.get(region).is_some_and(SideState::has_own_commits),
         sick: share.is_some_and(|share| share.is_sick),
     }
 }

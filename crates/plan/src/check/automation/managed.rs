@@ -132,8 +132,7 @@ fn protection(
             .report_at_key("a service with data cannot be `beside` another", "write `needs: [NAME]` instead");
     }
     let lease_ms = fields.get("lease").map_or(Some(DEFAULT_LEASE_MS), |field| service::lease(field, true))?;
-    let is_synchronous =
-        sides.iter().all(|side| side.values.get("synchronous").is_some_and(|value| value == "true"));
+    let is_synchronous = sides.iter().all(ManagedSide::is_synchronous);
     let objectives = fields.get("objectives");
     let given = objectives.map(|field| read_duration_or_zero(field.fields(&MANAGED_OBJECTIVES)?.get("rpo")?));
     let rpo_ms = optional(given)?.unwrap_or(if is_synchronous { 0 } else { DEFAULT_RPO_MS });

@@ -60,8 +60,7 @@ impl Verbs {
             verbs.insert(name, read);
         }
         let has = |name: &str| verbs.contains_key(name) || own.as_ref().is_some_and(|own| own.has(name));
-        let is_synchronous =
-            sides.iter().any(|side| side.values.get("synchronous").is_some_and(|value| value == "true"));
+        let is_synchronous = sides.iter().any(ManagedSide::is_synchronous);
         let has_data = is_synchronous
             || ["promote", "follow", "prepare", "rehearse", "synchronize"].into_iter().any(has);
         let is_active_active = has("drain") || has("admit");
