@@ -135,6 +135,44 @@ def source_lost_during_a_copy(shop: Shop) -> None:
     shop.boot("east")
 
 
+def wake_up_behind_the_fence(shop: Shop) -> None:
+    """The primary freezes, is cut off, and continues some seconds after the failover."""
+    shop.manage()
+    with frozen(*shop.east.pids()):
+        wait_for("a canary that waits", lambda: shop.show()["health"] == "down")
+        shop.world.cut("east")
+        shop.swap()
+        wait_for("the failover", lambda: shop.client.side() == "west")
+        await_seconds_of_writes(shop, 4)
+
+
+def await_seconds_of_writes(shop: Shop, seconds: int) -> None:
+    """The rebuild tells commits apart by their times."""
+    server = shop.primary
+    since = server.sql("SELECT now()")
+    wait_for("the server's clock", lambda: server.sql(f"SELECT now() > '{since}'::timestamptz + '{seconds} s'") == "t")
+    shop.client.await_writes()
+
+
+@group.trial(REWINDS)
+def woken_up_alone(shop: Shop) -> None:
+    wake_up_behind_the_fence(shop)
+    shop.world.heal("east")
+    shop.await_whole()
+    assert "woke up" in shop.cluster.baton("run", "logs", "shop-follow-2", "follow")
+    assert not PAGES.exists(), PAGES.read_text()
+
+
+@group.trial(REWINDS)
+def woken_up_and_written_to(shop: Shop) -> None:
+    wake_up_behind_the_fence(shop)
+    await_seconds_of_writes(shop, 3)
+    shop.east.run("psql", "-h", "@postgres", "-U", "postgres", "-c", "SELECT txid_current()")
+    shop.world.heal("east")
+    shop.await_page("without the lease")
+    shop.cluster.baton("service", "discard", "shop", "east", "--reason", "a local job")
+
+
 @group.trial(REWINDS)
 def promoted_by_hand(shop: Shop) -> None:
     shop.manage()
@@ -350,7 +388,7 @@ def own_service(world: World) -> None:
 @tutorials.trial(suite=Suite.TEST, needs=("/usr/lib/postgresql/15/bin/initdb",))
 def postgres(world: World) -> None:
     printed = follow_guide("postgres.md", "shop")
-    expected = ("\nshop is serving\n", "\neast is closed\n", "\nshop is degraded\n", " first\n second\n(2 rows)", "acknowledged writes are missing")
+    expected = ("\nshop is serving\n", "\neast is closed\n", "\nshop is degraded\n", " first\n second\n(2 rows)", "writes of the canary are missing")
     assert all(text in printed for text in expected), printed
 
 

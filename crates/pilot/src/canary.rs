@@ -6,6 +6,9 @@ use baton_plan::canary::Canary;
 
 use crate::problems::{Finding, PATIENCE_MS, finding};
 
+/// For how long an unannounced loss is a problem.
+const LOSS_NOTICE_MS: u64 = 600_000;
+
 /// The results for the sides that should serve.
 pub(crate) struct Results<'a> {
     name: &'a str,
@@ -102,6 +105,20 @@ impl<'a> Results<'a> {
             finding(true, text, format!("baton service show {name}"))
         });
         self.failures().map(of_failure).chain(relapses).collect()
+    }
+
+    /// The problem of writes that are missing after the last outage, although no run has announced a loss. A server has broken its promise.
+    pub(crate) fn unannounced_loss(&self, now_ms: u64) -> Option<Finding> {
+        let outage =
+            self.record.outages.back().filter(|last| matches!(last.announced_ms, None | Some(Some(0))))?;
+        let missing =
+            outage.receipts.iter().filter_map(|receipt| receipt.missing).fold(0, u64::saturating_add);
+        let name = self.name;
+        let text = format!(
+            "{name} lacks {missing} writes that it had confirmed to its canary, although Baton expected no loss. A server had not kept them on its disk, or has got older data"
+        );
+        (missing > 0 && now_ms < outage.ended?.time_ms + LOSS_NOTICE_MS)
+            .then(|| finding(true, text, format!("baton service show {name}")))
     }
 
     /// The problem of a canary that a region of `from` does not send.

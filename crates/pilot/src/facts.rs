@@ -78,6 +78,11 @@ impl<'a> Facts<'a> {
         self.service.lease_of(region).map(|(lease, side)| lease.health(side)).unwrap_or_default()
     }
 
+    /// Since when the lease has shown the same about the clients of the writer.
+    pub(crate) fn ports_since_ms(&self) -> u64 {
+        self.state.service(self.service.name).map_or(0, |(_, record)| record.ports_since_ms(self.writer))
+    }
+
     /// Whether it has data, and its keepers have no permit that counts.
     pub(crate) fn lacks_permit(&self) -> bool {
         self.has_data() && self.service.lease.and_then(Lease::permit).is_none()
@@ -132,8 +137,7 @@ impl<'a> Facts<'a> {
 
     /// The senders that were not served for long enough, while the writer was open and nobody committed.
     fn witnesses(&self) -> impl Iterator<Item = &'a CanaryFailure> {
-        let ports_ms =
-            self.state.service(self.service.name).map_or(0, |(_, record)| record.ports_since_ms(self.writer));
+        let ports_ms = self.ports_since_ms();
         let writer = self.service.record.sides.get(self.writer).filter(|writer| {
             matches!(self.ports(self.writer), Ports::Serving | Ports::Unwatched)
                 && (self.is(self.writer, Role::Primary) || writer.failure.is_some())

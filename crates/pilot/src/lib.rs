@@ -47,7 +47,7 @@ pub struct Decision {
     pub down_since_wall_ms: Option<i64>,
     /// What is wrong, the most urgent first.
     pub problems: Vec<Problem>,
-    /// The first problem, if that needs a person.
+    /// The first problem that needs a person.
     pub question: Option<Question>,
     /// What shall happen now. A service with handwritten plans gets no orders.
     pub orders: Vec<Order>,
@@ -64,8 +64,10 @@ pub fn decide(state: &State, name: &str, now: Stamp) -> Option<Decision> {
 pub fn decide_by(rows: &[Row], state: &State, name: &str, now: Stamp) -> Option<Decision> {
     let judged = Judged::of(state, name, now)?;
     let mut findings = judged.findings();
-    findings.sort_by_key(|finding| !finding.needs_person);
-    let question = findings.first().filter(|first| first.needs_person).map(|first| first.question.clone());
+    let question = findings.iter().find(|one| one.needs_person).map(|one| one.question.clone());
+    // No older question may hide an outage.
+    let outages = findings.len().min(usize::from(judged.health() == Health::Down));
+    findings[outages..].sort_by_key(|finding| !finding.needs_person);
     let problems = Vec::from_iter(findings.into_iter().map(|finding| Problem {
         region: finding.region,
         ..Problem::new(finding.question.text, finding.question.next)

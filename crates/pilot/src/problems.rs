@@ -62,8 +62,17 @@ pub(crate) fn find(facts: &Facts<'_>) -> Vec<Finding> {
         ));
     } else if let Some((operator, reason)) = &service.record.pause {
         let reason = if reason.is_empty() { String::new() } else { format!(": {reason}") };
-        let is_down = !facts.writer.is_empty() && facts.serves() == Some(false);
-        let outage = if is_down { format!(". It does not serve: {}", cause(facts)) } else { String::new() };
+        let outage = match facts.serves() {
+            _ if facts.writer.is_empty() => String::new(),
+            Some(false) => {
+                format!(". It does not serve: {}", cause(facts))
+            }
+            None => format!(". It may not serve: {}", cause(facts)),
+            _ if facts.has_data() && !service.has_keeper(facts.writer) => {
+                format!(". It may not serve: the keeper in {} does not answer", facts.writer)
+            }
+            _ => String::new(),
+        };
         all.push(finding(
             false,
             format!("{operator} has paused {name}{reason}{outage}"),
@@ -98,6 +107,7 @@ pub(crate) fn find(facts: &Facts<'_>) -> Vec<Finding> {
             let writer = facts.side(facts.writer);
             all.extend(facts.canary.findings(writer.since_ms.max(writer.changed_ms), facts.now_ms));
         }
+        all.extend(facts.canary.unannounced_loss(facts.now_ms));
         all.extend(facts.canary.absence(facts.state));
     }
     all.extend(keepers);
@@ -243,15 +253,31 @@ fn delay(facts: &Facts<'_>) -> Option<Outlook> {
         Outlook { needs_person: Some(false), ..outlook(text, show(facts)) }
     } else if facts.commits() == Some(Commits::Blocked) {
         outlook(None, show(facts))
+    } else if let Some(other) =
+        service.unfenced(writer).filter(|_| facts.is_running(writer) && service.is_whole(writer))
+    {
+        let text = format!("{other} may still take writes{}", fence_by_hand(facts, writer));
+        outlook(text, service.remedy(writer, Obstacle::NoFence))
     } else {
         return None;
     })
 }
 
+/// How a person can end the writes of the side that keeps this one from serving, if there is such a side.
+fn fence_by_hand(facts: &Facts<'_>, region: &str) -> String {
+    match facts.service.unfenced(region) {
+        Some(other) if facts.service.lacks_only_keeper(other) => format!(
+            ". The host in {other} answers, but its keeper does not. If that cannot start, switch the host off, and record that"
+        ),
+        Some(other) => format!(". If the host in {other} is off, record that"),
+        None => String::new(),
+    }
+}
+
 /// Which side could take over, or why none can.
 fn takeover(facts: &Facts<'_>) -> Outlook {
     let (service, name, writer) = (&facts.service, facts.service.name, facts.writer);
-    let has_data = |region: &str| facts.side(region).position().is_some() && facts.answers(region);
+    let has_data = |region: &str| facts.side(region).position().is_some();
     let others = facts.others().filter(|region| service.may_take_over(region));
     match (
         facts.successor(),
@@ -304,14 +330,15 @@ fn takeover(facts: &Facts<'_>) -> Outlook {
                 }
                 obstacle => obstacle.unwrap_or(Obstacle::Loss(service.loss_ms(best))),
             };
-            let fence = match (obstacle, service.unfenced(best)) {
-                (Obstacle::Loss(_) | Obstacle::NoFence, Some(other)) => {
-                    format!(". If the host in {other} is off, record that")
-                }
+            let way_out = match obstacle {
+                Obstacle::Loss(_) | Obstacle::NoFence => fence_by_hand(facts, best),
+                _ if has_lost_data(facts) && service.agent(best).is_none_or(|agent| !agent.live) => format!(
+                    ". If the data in {best} is gone for good, `baton service move {name} --to {writer} --accept-loss` gives it up"
+                ),
                 _ => String::new(),
             };
             let text =
-                format!("Baton does not fail over, because {}{fence}", service.describe(best, obstacle));
+                format!("Baton does not fail over, because {}{way_out}", service.describe(best, obstacle));
             outlook(text, service.remedy(best, obstacle))
         }
         (None, _) => match service.file.beside.as_ref().filter(|_| facts.missing_need().is_some()) {
@@ -319,6 +346,7 @@ fn takeover(facts: &Facts<'_>) -> Outlook {
                 format!("It runs beside {other}, and waits for that"),
                 format!("baton service show {other}"),
             ),
+            None if !service.has_agent(writer) => outlook(None, service.remedy(writer, Obstacle::NoAgent)),
             None => outlook(None, show(facts)),
         },
     }

@@ -193,7 +193,13 @@ fn await_writer(facts: &Facts<'_>) -> Orders {
     let is_stuck = facts.is_running(writer) && !facts.holds_permit(writer) && !service.record.is_promoting();
     let may_return =
         (facts.answers(writer) || is_booting) && facts.ports(writer) != Ports::RunOut && !is_stuck;
-    (facts.is_down() && may_return && !facts.has_had_its_chance()).then(Vec::new)
+    // A writer that has just come back may still have all data, however long it was away.
+    let is_back = service.has_keeper(writer)
+        && service.role(writer).is_none()
+        && facts.ports(writer) != Ports::RunOut
+        && facts.side(writer).failure.is_none()
+        && facts.now_ms < facts.ports_since_ms() + BOOT_GRACE_MS;
+    (facts.is_down() && (is_back || may_return && !facts.has_had_its_chance())).then(Vec::new)
 }
 
 /// The engine first records that the copy is no successor any more.

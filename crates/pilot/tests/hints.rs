@@ -16,7 +16,9 @@ pub(crate) fn refusal(state: &State, index: u64, stamp: Stamp, hint: &str) -> Op
     };
     let command = match Vec::from_iter(hint.split(' '))[1..] {
         ["service", "show", name] => return state.service(name).is_none().then(|| "no such service".into()),
-        ["agent" | "run", "list", ..] | ["keeper" | "apply" | "cluster" | "automation", ..] => return None,
+        ["agent" | "run", "list" | "resume", ..] | ["keeper" | "apply" | "cluster" | "automation", ..] => {
+            return None;
+        }
         ["service", "set", _, "REGION", ..] => return None,
         ["service", "resume", name] => wish(name, Wish::Resume),
         ["service", "discard", name, region, ..] => wish(name, Wish::Discard(region.into())),

@@ -15,6 +15,8 @@ mod world;
 
 use std::collections::{BTreeMap, HashSet};
 
+use baton_engine::Command;
+use baton_engine::clients::{ClientNews, Receipt};
 use baton_pilot::{ROWS, Row};
 
 use crate::faults::Fault;
@@ -223,6 +225,60 @@ fn only_the_third_failover_in_a_row_calls_a_person() {
         (world.decisions[0].problems.len(), world.decisions[0].question.is_some())
     };
     assert_eq!([0, 1, 0, 1].map(after_failover), [(0, false), (0, false), (1, true), (1, false)]);
+}
+
+#[test]
+fn a_primary_with_older_data_is_not_recommended_while_the_copy_only_lacks_its_agent() {
+    let mut world = World::new(Setting::Database, &ROWS);
+    assert!(world.strike(Fault::KillAgent(1)) && world.strike(Fault::OlderDiskAndRestart(0)));
+    world.wait(90_000);
+    let question = world.decisions[0].question.as_ref().expect("a question");
+    assert_eq!(question.next, "on the host in west: systemctl status baton-agent", "{}", question.text);
+    assert!(question.text.contains("--to east --accept-loss"), "{}", question.text);
+}
+
+#[test]
+fn writes_that_a_restart_has_lost_call_a_person() {
+    for (missing, is_asking) in [(0, false), (2, true)] {
+        let mut world = World::new(Setting::Database, &ROWS);
+        let (now, sender) = (world.now(), "west".to_owned());
+        let receipt =
+            Receipt { sender, last: now, first: Some(now), acknowledged: 9, missing: Some(missing) };
+        for news in [
+            ClientNews::Began { last_wall_ms: None, cause: "a crash".into() },
+            ClientNews::Ended(vec![receipt]),
+        ] {
+            let revision = world.state.service("shop").expect("a service").1.clients().revision;
+            assert!(world.propose(Command::RecordClients { service: "shop".into(), revision, news }));
+        }
+        world.tick();
+        assert_eq!(world.decisions[0].question.is_some(), is_asking);
+    }
+}
+
+#[test]
+fn a_primary_that_nobody_could_replace_serves_again_although_its_keeper_returns_before_its_agent() {
+    let mut closed = 0;
+    for ticks in 0..16 {
+        let mut world = World::new(Setting::Synchronous, &ROWS);
+        world.strike(Fault::KillAgent(1));
+        world.wait(ticks * TICK_MS);
+        world.strike(Fault::Cut(0));
+        world.wait(10_000);
+        world.strike(Fault::Repair(1));
+        world.wait(90_000);
+        if world.accepts(0) || world.accepts(1) {
+            continue;
+        }
+        closed += 1;
+        world.strike(Fault::Repair(0));
+        world.strike(Fault::KillAgent(0));
+        world.wait(2000);
+        world.strike(Fault::Repair(0));
+        world.wait(20_000);
+        assert!(world.commits(0), "{ticks}");
+    }
+    assert!(closed > 0);
 }
 
 #[test]

@@ -423,3 +423,17 @@ fn a_side_is_not_returned_by_the_agent_of_a_sick_one() {
     let service = shop.state.managed("shop", shop.stamp()).unwrap();
     assert_eq!(service.runner(REGIONS[0]).unwrap().region, REGIONS[0]);
 }
+
+#[test]
+fn one_answer_drains_no_side_whose_agent_then_hangs() {
+    let mut shop = Shop::new(2, &TRAFFIC_ROWS);
+    shop.sides[0].is_off = true;
+    while !shop.state.managed("shop", shop.stamp()).unwrap().record.sides[REGIONS[0]].share.is_sick {
+        shop.wait(1).unwrap();
+    }
+    shop.strike(Repair(0));
+    shop.strike(AgentDies(0));
+    shop.sides[0].heard += 2;
+    shop.wait(20).unwrap();
+    assert_eq!((shop.sides[0].shares, shop.sides[0].returns.len()), ([100; 2], 0));
+}

@@ -283,17 +283,34 @@ wait_for_standbys_again() {
   echo "commits wait for $names again"
 }
 
+# The records of the resource manager $1, from the file with the fork on.
+discarded_records() {
+  log_files | while read -r start name; do
+    [ $((start + segment)) -le "$fork" ] || as env TZ=UTC "$bin/pg_waldump" -r "$1" "$data/pg_wal/$name" 2>/dev/null || :
+  done
+}
+
 # The failover has announced the loss of earlier commits. Later ones came past the fence, as through the Unix socket.
 require_no_late_commits() {
   age=$(ask "SELECT extract(epoch FROM now() - modification)::int FROM pg_stat_file(:'a')" "$(printf 'pg_wal/%08X.history' "$timeline")") ||
     fail "$host:$port does not tell when it was promoted; remove the cause above, or $to_discard"
   [ -x "$bin/pg_waldump" ] || fail "cannot tell which writes a rebuild would discard; $to_discard" "$has_commits"
   # Both times are whole seconds. A commit that changes the catalogue is usually that of an automatic ANALYZE.
-  late=$(log_files | while read -r start name; do
-    [ $((start + segment)) -le "$fork" ] || as env TZ=UTC "$bin/pg_waldump" -r Transaction "$data/pg_wal/$name" 2>/dev/null || :
-  done | sed -En '/inval msgs/d; s/.*desc: COMMIT(_PREPARED [0-9]+:)? ([0-9: -]{19}).*/\2/p' |
-    awk -v promoted="$(date -u -d "@$(($(date +%s) - age + 2))" '+%F %T')" '$0 > promoted' | wc -l)
-  [ "$late" = 0 ] || fail "$data has $late commits from after the promotion; to discard them, $to_discard" "$has_commits"
+  late=$(discarded_records Transaction | sed -En '/inval msgs/d; s/.* tx: *([0-9]+),.*desc: COMMIT(_PREPARED [0-9]+:)? ([0-9: -]{19}).*/\3,\1/p' |
+    awk -F, -v promoted="$(date -u -d "@$(($(date +%s) - age + 2))" '+%F %T')" '$1 > promoted')
+  [ -z "$late" ] || has_woken_up || fail "$data has $(echo "$late" | wc -l) commits from after the promotion; to discard them, $to_discard" "$has_commits"
+}
+
+# A frozen server that wakes up commits the requests that had reached it before the fence, and can answer none of them.
+# The canary uses TCP, so a late write of it marks that moment.
+has_woken_up() {
+  [ -n "${BATON_SERVICE-}" ] || return
+  first_s=$(date -ud "$(echo "$late" | sed -n '1s/,.*//p')" +%s) last_s=$(date -ud "$(echo "$late" | sed -n '$s/,.*//p')" +%s)
+  table=$(run_sql "$primary$(conninfo_pair dbname "$BATON_PARAM_DATABASE")" \
+    "SELECT oid || '/' || pg_relation_filenode(to_regclass('public.baton_canary')) FROM pg_database WHERE datname = current_database()")
+  [ $((last_s - first_s)) -le 1 ] && [ -n "$table" ] || return
+  writes=$(discarded_records Heap | sed -En "s|.* tx: *([0-9]+),.* rel [0-9]+/$table .*|\1|p" | tail -n 20)
+  echo "$late" | cut -d, -f2 | grep -qxF "$writes" && echo "discards the commits that the server made when it woke up behind its fence"
 }
 
 stop_and_save() {

@@ -4,7 +4,7 @@ use baton_client::view::{Availability, Outage, Receipt};
 
 use crate::format::span;
 
-/// Such as "clients in north had no write for 7.2s; 0 of 412 acknowledged writes are missing; at most 2.0s were announced".
+/// Such as "clients in north had no write for 7.2s; 0 of 412 writes of the canary are missing; at most 2.0s were announced".
 pub fn format_receipt(outage: &Outage) -> String {
     let counted = outage.receipts.iter().filter_map(|receipt| Some((receipt.missing?, receipt.acknowledged)));
     let writes = counted.reduce(|(missing, all), more| (missing + more.0, all + more.1));
@@ -14,14 +14,17 @@ pub fn format_receipt(outage: &Outage) -> String {
         None => format!("clients in {from} still failed at its end"),
     };
     let mut parts = Vec::from_iter(outage.receipts.iter().map(gap));
-    if parts.is_empty() {
+    if outage.receipts.iter().all(|receipt| receipt.gap_ms.is_none()) {
         let length = span(outage.lasted_ms);
-        parts.push(match outage.ended_at {
-            Some(_) => format!("it was down for about {length}, and no canary has measured that"),
-            None => format!("it has been down for {length}"),
-        });
+        parts.insert(
+            0,
+            match outage.ended_at {
+                Some(_) => format!("it was down for about {length}, and no canary has measured that"),
+                None => format!("it has been down for {length}"),
+            },
+        );
     }
-    parts.extend(writes.map(|(missing, all)| format!("{missing} of {all} acknowledged writes are missing")));
+    parts.extend(writes.map(|(missing, all)| format!("{missing} of {all} writes of the canary are missing")));
     parts.extend(outage.has_promoted.then(|| match outage.announced_loss_ms {
         Some(0) => "Baton announced that nothing is lost".to_owned(),
         Some(ms) => format!("at most {} were announced", span(ms)),

@@ -70,17 +70,20 @@ impl NativeCanary {
 
     /// Sends one request, and returns its output `count`.
     pub(crate) async fn send(&self) -> Result<Option<u64>, RequestError> {
-        // It stays open until the next one is, so that it does not give its slot away and take a reserved one.
-        let idle = self.idle.take().filter(|idle| !idle.is_closed());
-        let mut connection = match idle {
-            Some(idle) if idle.opened.elapsed() < CONNECTION_LIFETIME => idle,
-            _old => self.connect().await?,
+        let mut connection = match self.idle.take().filter(|idle| !idle.is_closed()) {
+            Some(idle) => idle,
+            None => self.connect().await?,
         };
         let answer = match &mut connection.kind {
             Kind::Http(kept) => kept.send().await,
             Kind::Postgres(kept) => kept.send().await,
         };
         let ActionOutput { outputs, .. } = answer.map_err(|error| error.masked(&connection.secrets))?;
+        // The request comes first, so that a frozen server always has one: its late commit tells `follow` of the freeze.
+        // The old connection stays open until the new one is, so that it does not give its slot away and take a reserved one.
+        if connection.opened.elapsed() >= CONNECTION_LIFETIME {
+            connection = self.connect().await?;
+        }
         self.idle.replace(Some(connection));
         Ok(outputs.iter().find(|(name, _)| name == "count").and_then(|(_, count)| count.trim().parse().ok()))
     }

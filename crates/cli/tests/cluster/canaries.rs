@@ -61,7 +61,7 @@ fn an_outage_that_only_the_canary_sees_has_a_receipt_in_spite_of_a_new_leader() 
     );
     let shown = cluster.baton(&["service", "show", "shop"]).success().stdout;
     assert_contains(&shown, &["clients in north had no write for"]);
-    assert_contains(&shown, &[&format!("{} of {written} acknowledged writes are missing", written - 1)]);
+    assert_contains(&shown, &[&format!("{} of {written} writes of the canary are missing", written - 1)]);
     assert_contains(
         &cluster.baton(&["report", "objectives"]).success().stdout,
         &["service shop was available for"],

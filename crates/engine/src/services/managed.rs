@@ -221,6 +221,11 @@ impl<'a> ManagedService<'a> {
             && !self.is_declared_lost(region)
     }
 
+    /// Whether the host of a side is on, and its keeper is not heard.
+    pub fn lacks_only_keeper(&self, region: &str) -> bool {
+        self.has_agent(region) && !self.has_keeper(region)
+    }
+
     /// The side whose agent answers `status` for a side.
     pub fn asked_side(&self, region: &str) -> Option<&'a ManagedSide> {
         match self.agent(region).is_some_and(|agent| agent.live) {
@@ -493,11 +498,17 @@ impl<'a> ManagedService<'a> {
             (Obstacle::Loss(_), None) => {
                 format!("baton service move {name} --to {region} --accept-loss")
             }
+            (Obstacle::Loss(_) | Obstacle::NoFence, Some(other)) if self.lacks_only_keeper(other) => {
+                format!("on the host in {other}: systemctl status baton-keeper")
+            }
             (Obstacle::Loss(_) | Obstacle::NoFence, Some(other)) => {
                 format!("baton service set {name} {other} inactive --reason \"…\"")
             }
             (Obstacle::NoAgent, _) if self.agent(region).is_some_and(|agent| !agent.live) => {
                 format!("on the host in {region}: systemctl status baton-agent")
+            }
+            (Obstacle::NoAgent, _) if let Some(agent) = self.agent(region).filter(|agent| agent.drained) => {
+                format!("baton agent resume {}", agent.join.instance.agent)
             }
             (Obstacle::NoAgent, _) => "baton agent list".to_owned(),
             _ => format!("baton service show {name}"),

@@ -1,6 +1,6 @@
 //! What is wrong with an active-active service, and whether that needs a person.
 
-use baton_engine::managed::{FULL_SHARE, Role};
+use baton_engine::managed::{FULL_SHARE, Role, Traffic};
 use baton_engine::readiness::Problem;
 use baton_engine::services::Obstacle;
 use baton_engine::{Stamp, State};
@@ -118,8 +118,20 @@ fn share(side: Side<'_>) -> Option<Finding> {
                 String::new()
             };
             let why = symptom.map_or_else(|| share.symptom.clone(), |symptom| symptom.to_string());
+            let is_in = |traffic: &Traffic| traffic.shares.iter().any(|share| *share > 0);
+            let verb = if facts
+                .side(region)
+                .status
+                .as_ref()
+                .and_then(|last| last.traffic.as_deref())
+                .is_some_and(is_in)
+            {
+                "is draining"
+            } else {
+                "has drained"
+            };
             let text = format!(
-                "Baton has drained {name} in {region}{often}: {why}. It returns after {probation} without a fault"
+                "Baton {verb} {name} in {region}{often}: {why}. It returns after {probation} without a fault"
             );
             finding(drains == MAX_DRAINS, text, show(facts))
         }

@@ -88,11 +88,12 @@ impl<'a> Side<'a> {
         self.facts.now_ms.saturating_sub(self.share.judged_ms)
     }
 
-    /// Whether it has been sick for long enough, and the errors have not just ended.
+    /// Whether it has been sick for long enough, by more than one answer, and the errors have not just ended.
     pub(super) fn is_sick(self) -> bool {
         let mut latest = self.share.counts.iter().rev().take(2);
         let goes_on = match self.symptom() {
             Some(Symptom::Errors { .. }) => latest.any(|(_, errors)| *errors > 0),
+            Some(Symptom::Stopped) => self.facts.side(self.region).asked_ms > self.share.judged_ms,
             symptom => symptom.is_some(),
         };
         self.share.is_sick && self.judged_for_ms() >= CONFIRM_MS && goes_on
