@@ -27,6 +27,8 @@ FAULTS = {
 }
 # These strike a whole region. North has the client, so it never suffers them.
 OUTAGES = ["power cut", "network cut"]
+# The second at which a fault begins, its name, and its host.
+Moment = tuple[float, str, Host]
 
 
 def strike(fault: str, host: Host) -> Callable[[], object]:
@@ -53,16 +55,21 @@ def strike(fault: str, host: Host) -> Callable[[], object]:
     return partial(attempt, repair)
 
 
-def play_round(desk: Desk, chance: random.Random) -> None:
+def choose_faults(desk: Desk, chance: random.Random) -> list[Moment]:
     """Two or three faults begin within twenty seconds. The first one strikes a primary."""
     primary = desk.host(desk.primaries()[chance.choice(["db", "cache"])])
-    began, moments = time.monotonic(), list[tuple[float, str, Host]]()
+    moments: list[Moment] = []
     for number in range(chance.randint(2, 3)):
         host = chance.choice(desk.hosts) if number else primary
         has_outage = host is desk.north or any(fault in OUTAGES and other is host for _, fault, other in moments)
         faults = [fault for fault in FAULTS if host is not desk.north or "redis" not in fault and "web" not in fault]
         fault = chance.choice(OUTAGES if not has_outage and chance.random() < 0.4 else faults)
         moments.append((chance.uniform(0, 20) if number else 0, fault, host))
+    return moments
+
+
+def play_round(moments: list[Moment], chance: random.Random) -> None:
+    began = time.monotonic()
     pending: list[tuple[float, str, Callable[[], object]]] = []
 
     def cause(at: float, fault: str, host: Host) -> None:
@@ -92,5 +99,7 @@ def night(minutes: float, seed: int, package: Path, desk: Desk) -> Schedule:
     end = time.monotonic() + 60 * minutes
     for number in itertools.takewhile(lambda _: time.monotonic() < end, itertools.count(seed)):
         print_sizes(desk)
-        yield Event(f"seed {number}"), partial(play_round, desk, random.Random(number))
+        moments = choose_faults(desk, chance := random.Random(number))
+        without_web = {host for _, fault, host in moments if fault in OUTAGES or "web" in fault}
+        yield Event(f"seed {number}", keeps_web=len(without_web) < len(desk.sides)), partial(play_round, moments, chance)
     print_sizes(desk)

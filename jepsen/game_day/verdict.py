@@ -13,12 +13,16 @@ STORES = ("db", "cache")
 MAX_UNPAGED_S = 45
 # The canary asks once a second, and the probe needs two seconds to give a silent host up.
 MAX_DISAGREEMENT_S = 5
+# HAProxy and the shop need a few seconds to find a server that serves again.
+MAX_UNEXPLAINED_S = 12
 
 
 class Event(NamedTuple):
     name: str
     # How often each store may be promoted. With 0, no order may fail. With 1, a new primary must refuse no write.
     promotions: int | None = None
+    # At least one web server is spared.
+    keeps_web: bool = True
 
 
 class Write(NamedTuple):
@@ -74,6 +78,14 @@ class Outcome:
 
     def store_gaps(self, store: str) -> list[Span]:
         return self.gaps([write for write in self.probed if store in write.sides])
+
+    def unexplained_s(self, gap: Span) -> float:
+        """The part of a gap between orders in which both stores took the writes of their probes."""
+        outages = sorted(one for store in STORES for one in self.store_gaps(store) if one.seconds() > 1 and one.overlaps(gap))
+        seconds, at = 0.0, gap.began
+        for outage in [*outages, Span(gap.ended, gap.ended)]:
+            seconds, at = seconds + max(0, outage.began - at), max(at, outage.ended)
+        return seconds
 
     def errors(self) -> int:
         return sum(bool(order.error) for order in self.orders)
@@ -137,3 +149,5 @@ class Outcome:
         for gap in self.gaps(self.orders):
             if gap.seconds() > MAX_UNPAGED_S and not any(gap.began <= page["at"] <= self.span.ended for page in self.pages):
                 yield f"an outage without a page: no order for {gap.seconds():.1f} s"
+            if self.event.keeps_web and (seconds := self.unexplained_s(gap)) > MAX_UNEXPLAINED_S:
+                yield f"an outage beside healthy machines: no order for {seconds:.1f} s from {gap.began:.0f}, although both stores served"

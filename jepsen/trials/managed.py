@@ -6,12 +6,13 @@ import shutil
 import signal
 import subprocess
 import time
+from contextlib import suppress
 from pathlib import Path
 
 from lab.client import Client
 from lab.cluster import Cluster, find_processes
 from lab.postgres import BIN, NEEDS, NEWEST_BIN, TABLE, Postgres, kit_values, make_folder, managed_spec
-from lab.system import Json, cpu_seconds, run, wait_for
+from lab.system import Failure, Json, cpu_seconds, run, wait_for
 from lab.world import ROOT, World, frozen, inside, mount_disk
 from trials.trial import Group, Suite
 
@@ -169,7 +170,7 @@ def woken_up_and_written_to(shop: Shop) -> None:
     await_seconds_of_writes(shop, 3)
     shop.east.run("psql", "-h", "@postgres", "-U", "postgres", "-c", "SELECT txid_current()")
     shop.world.heal("east")
-    shop.await_page("without the lease")
+    shop.await_page("nobody has announced their loss")
     shop.cluster.baton("service", "discard", "shop", "east", "--reason", "a local job")
 
 
@@ -178,12 +179,34 @@ def promoted_by_hand(shop: Shop) -> None:
     shop.manage()
     with shop.client.turn:
         shop.west.control("promote")
-        shop.await_page("without the lease")
+        shop.await_page("nobody has announced their loss")
     assert shop.show()["needs_person"]
     shop.cluster.baton("service", "discard", "shop", "west", "--reason", "a mistake")
     shop.await_whole()
     assert len(PAGES.read_text().splitlines()) == 1, PAGES.read_text()
     assert "a mistake" in shop.cluster.baton("audit", "list")
+
+
+@group.trial(REWINDS)
+def paused_after_the_keeper_has_died(shop: Shop) -> None:
+    """The pause is refused, or comes after the lease has run out. Neither keeps west from taking over."""
+    shop.manage()
+    shop.world.kill("keeper", "east")
+    with suppress(Failure):
+        shop.cluster.baton("service", "pause", "shop")
+    shop.cluster.baton("service", "resume", "shop")
+    shop.swap()
+    wait_for("the failover", lambda: shop.client.side() == "west")
+    shop.world.spawn("keeper", "east")
+
+
+@group.trial()
+def subscription(shop: Shop) -> None:
+    shop.manage()
+    shop.east.sql("CREATE SUBSCRIPTION feed CONNECTION 'host=/nowhere' PUBLICATION feed WITH (connect = false); ALTER SUBSCRIPTION feed ENABLE")
+    wait_for("a warning", lambda: "can lose rows of this server's subscriptions" in shop.cluster.baton("service", "show", "shop"))
+    assert shop.show()["health"] == "degraded"
+    shop.east.sql("ALTER SUBSCRIPTION feed DISABLE")
 
 
 @group.trial(REWINDS)

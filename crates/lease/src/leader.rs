@@ -116,6 +116,11 @@ impl Leader {
         Some((now_ms.saturating_sub(*at_ms), report)).filter(|(age_ms, _)| *age_ms < HEARD_TIMEOUT_MS)
     }
 
+    /// When the keeper in a region has last reported.
+    pub fn heard_ms(&self, region: &str) -> Option<u64> {
+        self.reports.get(region).map(|(at_ms, _)| *at_ms)
+    }
+
     /// The present facts, and for how long the holder's timer has been over. `can_take_over` judges all of a side but its keeper.
     pub fn observe(
         &self,

@@ -107,18 +107,21 @@ impl<'a> Results<'a> {
         self.failures().map(of_failure).chain(relapses).collect()
     }
 
-    /// The problem of writes that are missing after the last outage, although no run has announced a loss. A server has broken its promise.
+    /// The problem of writes that are missing after recent outages, although no run has announced a loss. A server has broken its promise.
     pub(crate) fn unannounced_loss(&self, now_ms: u64) -> Option<Finding> {
-        let outage =
-            self.record.outages.back().filter(|last| matches!(last.announced_ms, None | Some(Some(0))))?;
-        let missing =
-            outage.receipts.iter().filter_map(|receipt| receipt.missing).fold(0, u64::saturating_add);
-        let name = self.name;
-        let text = format!(
-            "{name} lacks {missing} writes that it had confirmed to its canary, although Baton expected no loss. A server had not kept them on its disk, or has got older data"
-        );
-        (missing > 0 && now_ms < outage.ended?.time_ms + LOSS_NOTICE_MS)
-            .then(|| finding(true, text, format!("baton service show {name}")))
+        let outages = self.record.outages.iter().filter(|outage| {
+            matches!(outage.announced_ms, None | Some(Some(0)))
+                && outage.ended.is_some_and(|ended| now_ms < ended.time_ms + LOSS_NOTICE_MS)
+        });
+        let receipts = outages.flat_map(|outage| &outage.receipts);
+        let missing = receipts.filter_map(|receipt| receipt.missing).fold(0, u64::saturating_add);
+        (missing > 0).then(|| {
+            let name = self.name;
+            let text = format!(
+                "{name} lacks {missing} of the writes that it had confirmed to its canary, although Baton expected no loss. A server had not kept them on its disk, or has got older data"
+            );
+            finding(true, text, format!("baton service show {name}"))
+        })
     }
 
     /// The problem of a canary that a region of `from` does not send.

@@ -90,14 +90,22 @@ pub fn client_news(
     if let Some(outage) = clients.open_outage().filter(|_| !matches!(health, Health::Down | Health::Unknown))
         && is_complete
         && !(samples.is_empty() && awaits_sender(state, name, outage, now))
-        && samples.iter().all(|sample| has_seen_the_end(sample, outage))
     {
-        return Some(ClientNews::Ended(
-            samples
-                .iter()
-                .filter_map(|sample| receipt(sample, outage.began_wall_ms, outage.found_ms))
-                .collect(),
-        ));
+        // A success between two faults does not end the outage, and neither does a failure from before the repair.
+        let repaired_ms = match &judged {
+            Judged::Managed(facts) => outage.found_ms.max(facts.settled_ms()),
+            Judged::Handwritten(_) => outage.found_ms,
+        };
+        let has_seen_the_end = |sample: &Sample| {
+            sample.trace.has_succeeded_since(repaired_ms)
+                || sample.results.iter().any(|result| result.failure.is_some())
+                    && now.time_ms >= repaired_ms + REPORT_DELAY_MS
+        };
+        if samples.iter().all(has_seen_the_end) {
+            let receipts =
+                samples.iter().filter_map(|sample| receipt(sample, outage.began_wall_ms, repaired_ms));
+            return Some(ClientNews::Ended(receipts.collect()));
+        }
     }
     // A managed service has its own questions.
     let Judged::Handwritten(one) = judged else { return None };
@@ -145,16 +153,10 @@ fn unseen_gap(clients: &Clients, samples: &[Sample]) -> Option<Gap> {
         .then_some(*latest)
 }
 
-/// Whether a sender has succeeded since the outage was found, or fails by itself.
-fn has_seen_the_end(sample: &Sample, outage: &Outage) -> bool {
-    sample.trace.has_succeeded_since(outage.found_ms)
-        || sample.results.iter().any(|result| result.failure.is_some())
-}
-
-fn receipt(Sample { sender, trace, .. }: &Sample, began_wall_ms: i64, found_ms: u64) -> Option<Receipt> {
+fn receipt(Sample { sender, trace, .. }: &Sample, began_wall_ms: i64, repaired_ms: u64) -> Option<Receipt> {
     let is_within = |gap: &Gap| match gap.until {
         Some(until) => until.wall_ms > began_wall_ms + SAME_MOMENT_MS,
-        None => !trace.has_succeeded_since(found_ms),
+        None => !trace.has_succeeded_since(repaired_ms),
     };
     let gaps = Vec::from_iter(trace.gaps().into_iter().filter(is_within));
     let (longest, first_ms) = (gaps.iter().max_by_key(|gap| gap.ms)?, gaps.first()?.from.wall_ms);

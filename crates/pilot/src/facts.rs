@@ -88,6 +88,18 @@ impl<'a> Facts<'a> {
         self.has_data() && self.service.lease.and_then(Lease::permit).is_none()
     }
 
+    /// Whether no keeper that is heard has ever had a permit.
+    pub(crate) fn is_new(&self) -> bool {
+        let leases = self.regions().filter_map(|region| self.service.lease_of(region));
+        leases.filter_map(|(lease, side)| lease.keeper(side)).all(|keeper| !keeper.has_permit())
+    }
+
+    /// Since when nothing has changed about the writer or its ports.
+    pub(crate) fn settled_ms(&self) -> u64 {
+        let writer = self.service.record.sides.get(self.writer);
+        writer.map_or(0, |side| side.since_ms.max(side.changed_ms).max(self.ports_since_ms()))
+    }
+
     pub(crate) fn holds_permit(&self, region: &str) -> bool {
         self.service
             .lease_of(region)

@@ -63,16 +63,16 @@ pub fn decide(state: &State, name: &str, now: Stamp) -> Option<Decision> {
 /// The same with other rows, so that a search can show why each row is needed.
 pub fn decide_by(rows: &[Row], state: &State, name: &str, now: Stamp) -> Option<Decision> {
     let judged = Judged::of(state, name, now)?;
-    let mut findings = judged.findings();
+    let (health, mut findings) = (judged.health(), judged.findings());
     let question = findings.iter().find(|one| one.needs_person).map(|one| one.question.clone());
     // No older question may hide an outage.
-    let outages = findings.len().min(usize::from(judged.health() == Health::Down));
+    let outages = findings.len().min(usize::from(health == Health::Down));
     findings[outages..].sort_by_key(|finding| !finding.needs_person);
     let problems = Vec::from_iter(findings.into_iter().map(|finding| Problem {
         region: finding.region,
         ..Problem::new(finding.question.text, finding.question.next)
     }));
-    let health = match judged.health() {
+    let health = match health {
         Health::Serving if !problems.is_empty() => Health::Degraded,
         health => health,
     };

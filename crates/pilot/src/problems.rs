@@ -1,5 +1,7 @@
 //! What is wrong with a managed service, and whether that needs a person. Each problem names the command that continues.
 
+use std::collections::BTreeSet;
+
 use baton_engine::managed::{Commits, EndedTask, Question, Role, Standing};
 use baton_engine::services::Obstacle;
 use baton_lease::Health as Ports;
@@ -103,6 +105,7 @@ pub(crate) fn find(facts: &Facts<'_>) -> Vec<Finding> {
         all.extend(of_sides(facts, facts.regions(), failing_verb));
         all.extend(of_sides(facts, facts.others().filter(|_| facts.serves() == Some(true)), no_successor));
         all.extend(while_serving(facts));
+        all.extend(warnings(facts));
         if facts.serves() != Some(false) && !facts.fails_clients() {
             let writer = facts.side(facts.writer);
             all.extend(facts.canary.findings(writer.since_ms.max(writer.changed_ms), facts.now_ms));
@@ -139,17 +142,29 @@ fn describe(facts: &Facts<'_>, region: &str) -> String {
 }
 
 fn no_writer(facts: &Facts<'_>) -> Finding {
-    let name = facts.service.name;
+    let (service, name) = (&facts.service, facts.service.name);
     let sides = Vec::from_iter(facts.regions().map(|region| describe(facts, region))).join(", and ");
-    let text = format!("Baton cannot tell which side of {name} has the data that counts: {sides}");
+    let mut text = format!("Baton cannot tell which side of {name} has the data that counts: {sides}");
     let likely = facts.regions().find(|region| facts.holds_permit(region)).unwrap_or("REGION");
-    let next = if facts.has_data()
-        && facts.outage_ms() >= RETURN_MS
-        && facts.regions().any(|region| facts.service.role(region).is_some())
-    {
-        format!("baton service set {name} {likely} active --reason \"…\"")
-    } else {
-        show(facts)
+    let is_silent = |region: &&str| {
+        service
+            .lease_of(region)
+            .is_some_and(|(lease, side)| lease.keeper(side).is_none() && !lease.is_declared_off(side))
+    };
+    let next = match facts.regions().find(is_silent).filter(|_| facts.lacks_permit() && !facts.is_new()) {
+        Some(silent) => {
+            text += &format!(
+                ". {silent} may hold the permit, and have the newest data. Baton decides once its keeper answers. If that host is off, `baton service set {name} {silent} inactive --reason \"…\"` gives its data up"
+            );
+            format!("on the host in {silent}: systemctl status baton-keeper")
+        }
+        None if facts.has_data()
+            && facts.outage_ms() >= RETURN_MS
+            && facts.regions().any(|region| service.role(region).is_some()) =>
+        {
+            format!("baton service set {name} {likely} active --reason \"…\"")
+        }
+        None => show(facts),
     };
     finding(facts.outage_ms() >= PATIENCE_MS, text, next)
 }
@@ -322,7 +337,11 @@ fn takeover(facts: &Facts<'_>) -> Outlook {
             show(facts),
         ),
         (None, Some(other)) if service.file.beside.is_none() => {
-            let best = if has_lost_data(facts) && !has_data(other) { writer } else { other };
+            // If nobody knows what the other side lacks either, the higher position is the best guess.
+            let has_less = service.role(other).is_some()
+                && service.loss_ms(other).is_none()
+                && facts.side(other).position() < facts.side(writer).position();
+            let best = if has_lost_data(facts) && (!has_data(other) || has_less) { writer } else { other };
             // A person can accept the loss of a side that is stopped, because the move starts it.
             let obstacle = match service.obstacle(best) {
                 Some(Obstacle::NotRunning) if facts.side(best).standing != Standing::Copy => {
@@ -331,6 +350,9 @@ fn takeover(facts: &Facts<'_>) -> Outlook {
                 obstacle => obstacle.unwrap_or(Obstacle::Loss(service.loss_ms(best))),
             };
             let way_out = match obstacle {
+                Obstacle::Loss(_) if best == writer && service.unfenced(best).is_none() => {
+                    format!(". {other} has less data")
+                }
                 Obstacle::Loss(_) | Obstacle::NoFence => fence_by_hand(facts, best),
                 _ if has_lost_data(facts) && service.agent(best).is_none_or(|agent| !agent.live) => format!(
                     ". If the data in {best} is gone for good, `baton service move {name} --to {writer} --accept-loss` gives it up"
@@ -356,7 +378,7 @@ fn own_commits(facts: &Facts<'_>, region: &str) -> Option<Finding> {
     let (side, name) = (facts.side(region), facts.service.name);
     let text = || {
         format!(
-            "{name} could take writes in {region} without the lease, so it may have commits that {} lacks. It stays closed until they are discarded",
+            "{name} in {region} may have commits that {} lacks, and nobody has announced their loss. It stays closed until they are discarded",
             facts.writer
         )
     };
@@ -439,6 +461,14 @@ fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Finding> {
         None => return None,
     };
     Some(finding(false, format!("{name} cannot fail over to {region}: {why}"), next))
+}
+
+/// The warnings in the present answers of `status`, each once.
+pub(crate) fn warnings(facts: &Facts<'_>) -> Vec<Finding> {
+    let of_side = |region| facts.service.last_status(region)?.warning.as_deref();
+    let warn =
+        |text| finding(false, format!("`status` of {} warns: {text}", facts.service.name), show(facts));
+    BTreeSet::from_iter(facts.regions().filter_map(of_side)).into_iter().map(warn).collect()
 }
 
 /// Automation is off, or a part of the service is not registered.

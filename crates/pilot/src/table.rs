@@ -107,19 +107,13 @@ fn find_writer(facts: &Facts<'_>) -> Orders {
     let primaries = Vec::from_iter(facts.regions().filter(|region| facts.is(region, Role::Primary)));
     let is_known =
         |region: &str| service.role(region).is_some() || !facts.has_data() && !service.has_agent(region);
-    let is_new = |region: &str| {
-        service
-            .lease_of(region)
-            .and_then(|(lease, side)| lease.keeper(side))
-            .is_none_or(|keeper| !keeper.has_permit())
-    };
     let found =
         match &primaries[..] {
             _ if facts.has_data() && !facts.lacks_permit() => {
                 primaries.iter().copied().find(|region| facts.holds_permit(region))
             }
             _ if !facts.regions().all(is_known) => None,
-            [only] if facts.regions().all(is_new) => Some(*only),
+            [only] if facts.is_new() => Some(*only),
             _ if facts.has_data() => None,
             _ => primaries.first().copied().or(facts.beside()).or(facts
                 .regions()
@@ -186,20 +180,15 @@ fn restore_writer(facts: &Facts<'_>) -> Orders {
 /// The writer's host answers, and its server is starting, or `status` is about to tell.
 fn await_writer(facts: &Facts<'_>) -> Orders {
     let (service, writer) = (&facts.service, facts.writer);
-    let is_booting = service.has_keeper(writer)
-        && service.agent(writer).is_some_and(|agent| !agent.is_drained())
-        && facts.outage_ms() < BOOT_GRACE_MS;
     // A writer that is closed for good needs a keeper that is gone, or a person.
     let is_stuck = facts.is_running(writer) && !facts.holds_permit(writer) && !service.record.is_promoting();
-    let may_return =
-        (facts.answers(writer) || is_booting) && facts.ports(writer) != Ports::RunOut && !is_stuck;
+    let may_return = facts.answers(writer) && !is_stuck && !facts.has_had_its_chance();
     // A writer that has just come back may still have all data, however long it was away.
     let is_back = service.has_keeper(writer)
         && service.role(writer).is_none()
-        && facts.ports(writer) != Ports::RunOut
         && facts.side(writer).failure.is_none()
         && facts.now_ms < facts.ports_since_ms() + BOOT_GRACE_MS;
-    (facts.is_down() && (is_back || may_return && !facts.has_had_its_chance())).then(Vec::new)
+    (facts.is_down() && facts.ports(writer) != Ports::RunOut && (may_return || is_back)).then(Vec::new)
 }
 
 /// The engine first records that the copy is no successor any more.

@@ -16,8 +16,8 @@ mod world;
 use std::collections::{BTreeMap, HashSet};
 
 use baton_engine::Command;
-use baton_engine::clients::{ClientNews, Receipt};
-use baton_pilot::{ROWS, Row};
+use baton_engine::clients::{ClientNews, Receipt, Span, Trace};
+use baton_pilot::{ROWS, Row, Sample};
 
 use crate::faults::Fault;
 use crate::laws::Harm;
@@ -238,16 +238,75 @@ fn a_primary_with_older_data_is_not_recommended_while_the_copy_only_lacks_its_ag
 }
 
 #[test]
-fn writes_that_a_restart_has_lost_call_a_person() {
+fn of_two_sides_with_older_data_the_one_with_more_is_recommended() {
+    for (commits, best) in [([4, 8], "west"), ([8, 4], "east")] {
+        let mut world = World::new(Setting::Database, &ROWS);
+        world.strike(Fault::PowerOff(0));
+        world.wait(20_000);
+        for (host, commits) in world.hosts.iter_mut().zip(commits) {
+            host.server.stop();
+            host.server.log.truncate(commits);
+        }
+        world.strike(Fault::Repair(0));
+        world.wait(90_000);
+        let question = world.decisions[0].question.as_ref().expect("a question");
+        assert_eq!(question.next, format!("baton service move shop --to {best} --accept-loss"));
+    }
+}
+
+#[test]
+fn after_a_restore_a_silent_side_is_awaited_and_its_commits_are_kept() {
+    let mut world = World::new(Setting::Database, &ROWS);
+    world.strike(Fault::Cut(0));
+    world.wait(20_000);
+    assert!(world.commits(1));
+    assert!([Fault::Cut(1), Fault::Restore, Fault::Repair(0)].into_iter().all(|fault| world.strike(fault)));
+    world.wait(40_000);
+    let next = |world: &World| world.decisions[0].question.as_ref().expect("a question").next.clone();
+    assert_eq!(next(&world), "on the host in west: systemctl status baton-keeper");
+
+    let (service, region, reason) = ("shop".into(), "east".into(), "a guess".into());
+    assert!(world.propose(Command::SetService {
+        request: world.request(),
+        service,
+        region,
+        active: true,
+        reason
+    }));
+    let commits = world.hosts[1].server.log.clone();
+    world.strike(Fault::Repair(1));
+    world.wait(60_000);
+    assert!(next(&world).starts_with("baton service discard shop west"), "{}", next(&world));
+    assert!(world.hosts[1].server.log.starts_with(&commits));
+}
+
+#[test]
+fn an_outage_ends_only_with_a_success_after_the_last_repair() {
+    let mut world = World::new(Setting::Database, &ROWS);
+    let revision = world.state.service("shop").expect("a service").1.clients().revision;
+    let news = ClientNews::Began { last_wall_ms: None, cause: "a crash".into() };
+    assert!(world.propose(Command::RecordClients { service: "shop".into(), revision, news }));
+    world.wait(2000);
+    world.strike(Fault::Crash(0));
+    world.wait(10_000);
+    for (ago_ms, has_ended) in [(11_000, false), (0, true)] {
+        let span = Span { first_ago_ms: ago_ms, last_ago_ms: ago_ms, sent_ago_ms: ago_ms, ..Span::default() };
+        let trace = Trace { at: world.now(), spans: vec![span], ..Trace::default() };
+        let samples = [Sample { trace, ..Sample::default() }];
+        let news = baton_pilot::client_news(&world.state, "shop", (&samples, true), 0, world.now());
+        assert_eq!(matches!(news, Some(ClientNews::Ended(_))), has_ended, "{news:?}");
+    }
+}
+
+#[test]
+fn writes_that_a_restart_has_lost_call_a_person_also_after_a_second_outage() {
     for (missing, is_asking) in [(0, false), (2, true)] {
         let mut world = World::new(Setting::Database, &ROWS);
         let (now, sender) = (world.now(), "west".to_owned());
         let receipt =
             Receipt { sender, last: now, first: Some(now), acknowledged: 9, missing: Some(missing) };
-        for news in [
-            ClientNews::Began { last_wall_ms: None, cause: "a crash".into() },
-            ClientNews::Ended(vec![receipt]),
-        ] {
+        let crash = || ClientNews::Began { last_wall_ms: None, cause: "a crash".into() };
+        for news in [crash(), ClientNews::Ended(vec![receipt]), crash(), ClientNews::Ended(Vec::new())] {
             let revision = world.state.service("shop").expect("a service").1.clients().revision;
             assert!(world.propose(Command::RecordClients { service: "shop".into(), revision, news }));
         }

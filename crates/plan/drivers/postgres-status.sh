@@ -70,7 +70,8 @@ SELECT pg_is_in_recovery(), system_identifier,
     OR (sender_host, sender_port::text, slot_name) = ('$BATON_PRIMARY_HOST', '$BATON_PRIMARY_PORT', 'baton_' || translate('$BATON_REGION', '-', '_'))
       AND conninfo ~ ('application_name=''?' || slot_name || '\M'))), :'commits', :'awaits',
   CASE WHEN NOT pg_is_in_recovery() THEN coalesce((SELECT id FROM txid_snapshot_xmax(txid_current_snapshot()) next,
-    generate_series(next - 1, greatest(next - 100, 3), -1) id WHERE txid_status(id) = 'committed' LIMIT 1), 0) END
+    generate_series(next - 1, greatest(next - 100, 3), -1) id WHERE txid_status(id) = 'committed' LIMIT 1), 0) END,
+  EXISTS (SELECT FROM pg_subscription WHERE subenabled)
   FROM pg_control_system()"
 ask() { run_sql "$1 connect_timeout=3" "$sql" "$BATON_PARAM_SYNCHRONOUS" "$BATON_PARAM_COMMIT_ALONE" 2>&1; }
 # A closed side resets TCP.
@@ -81,7 +82,7 @@ if [ -z "$socket" ] || ! row=$(ask "host='$socket' port=$port user='$user'"); th
     if [ -e "$data/standby.signal" ]; then report_from_files standby; else report_from_files primary; fi
   }
 fi
-IFS='|' read -r is_standby system position source commits awaits committed <<END
+IFS='|' read -r is_standby system position source commits awaits committed subscribes <<END
 $row
 END
 if [ "$is_standby" = f ]; then
@@ -95,5 +96,7 @@ else
   # After a start, the server knows only how much it has replayed.
   [ -n "$source" ] || position=$(printf '%s\n' "$position" "$(end_of_log)" | sort -n | tail -n 1)
 fi
+[ "$subscribes" = f ] ||
+  output "warning=a failover can lose rows of this server's subscriptions, because a closed primary goes on consuming them; disable them, or let another server subscribe"
 find_lineage "$system"
 output "role=$role" "position=$position" "lineage=$lineage" "follows=$source" "commits=$commits" "awaits=$awaits" "committed=$committed"

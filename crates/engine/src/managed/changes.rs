@@ -44,6 +44,25 @@ impl ManagedState {
         (self.writer, self.history) = (Some(region.to_owned()), History::of(status));
     }
 
+    /// Takes the first writer of a service. The other sides are checked before they follow, unless `is_known` vouches for them.
+    pub(crate) fn adopt(&mut self, region: &str, is_known: impl Fn(&SideState) -> bool, now_ms: u64) {
+        self.set_writer(region);
+        self.note_change(region, now_ms);
+        for (_, side) in self.sides.iter_mut().filter(|(other, side)| *other != region && !is_known(side)) {
+            side.standing = Standing::Unchecked;
+        }
+    }
+
+    /// Compares the lineage of each unchecked side with the writer's, once both are known.
+    fn check_sides(&mut self) {
+        let Some(lineage) = &self.history.lineage else { return };
+        for side in self.sides.values_mut().filter(|side| side.standing == Standing::Unchecked) {
+            let Some(status) = &side.status else { continue };
+            let has_other_data = status.lineage.as_ref().is_some_and(|own| own != lineage) && !status.follows;
+            side.standing = if has_other_data { Standing::Diverged } else { Standing::Stale };
+        }
+    }
+
     /// Takes the answer of `status`, unless the side has changed since it was asked.
     pub(crate) fn note_status(
         &mut self,
@@ -97,11 +116,11 @@ impl ManagedState {
             if status.role == Role::Primary && (is_open || status.position.is_none()) {
                 self.served = Some(asked);
             }
+            self.note_writer(region, &status, asked, now);
         }
-        match &self.writer {
-            Some(writer) if writer == region => self.note_writer(region, &status, asked, now),
-            Some(_) => self.note_other(region, &status, is_open, now.time_ms),
-            None => {}
+        self.check_sides();
+        if self.writer.as_deref().is_some_and(|writer| writer != region) {
+            self.note_other(region, &status, is_open, now.time_ms);
         }
     }
 
@@ -132,8 +151,9 @@ impl ManagedState {
                 (side.standing, side.may_discard, side.fork) = (Standing::Stale, false, None);
             } else {
                 side.may_discard |= is_accepted;
-                side.standing =
-                    if side.standing == Standing::Diverged { Standing::Diverged } else { standing };
+                if !matches!(side.standing, Standing::Diverged | Standing::Unchecked) {
+                    side.standing = standing;
+                }
             }
             side.is_whole = other == region;
         }
@@ -168,8 +188,8 @@ impl ManagedState {
         let may_have_written = is_open && status.position >= Some(self.history.shown(region));
         let Some(side) = self.sides.get_mut(region) else { return };
         let standing = match (side.standing, status.role) {
-            (Standing::Diverged, _) => Standing::Diverged,
             (_, Role::Primary) if is_open => Standing::Diverged,
+            (kept @ (Standing::Diverged | Standing::Unchecked), _) => kept,
             (_, Role::Primary) => Standing::Former,
             (Standing::Copy, _) if has_left && may_have_written => Standing::Diverged,
             (Standing::Copy, _) if has_left => Standing::Stale,

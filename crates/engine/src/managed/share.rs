@@ -23,8 +23,6 @@ pub struct Traffic {
     pub requests: u32,
     /// Those of them that have failed.
     pub errors: u32,
-    /// A problem that does not keep `status` from answering.
-    pub warning: Option<String>,
 }
 
 /// The share that a side should have, and the facts from which the pilot chooses it.

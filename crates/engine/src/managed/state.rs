@@ -110,6 +110,8 @@ pub enum Standing {
     Former,
     /// Clients may have written to it without the permit, or `follow` has found such commits, so it needs a person.
     Diverged,
+    /// The writer was chosen without its answer, or by a person. Nobody has announced the loss of another lineage that it may have.
+    Unchecked,
 }
 
 /// A run of a generated plan.

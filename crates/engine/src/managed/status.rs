@@ -35,6 +35,8 @@ pub struct Status {
     pub awaits: Option<BTreeSet<String>>,
     /// Its traffic, in an active-active service.
     pub traffic: Option<Box<Traffic>>,
+    /// A problem that does not keep `status` from answering.
+    pub warning: Option<Box<str>>,
 }
 
 /// The role of a server.
@@ -83,6 +85,10 @@ fn output<'a>(outputs: &'a Outputs, name: &str) -> Option<&'a str> {
     outputs.get(name).map(|value| value.trim()).filter(|value| !value.is_empty())
 }
 
+fn warning(outputs: &Outputs) -> Option<Box<str>> {
+    output(outputs, "warning").map(|text| String::from_iter(text.chars().take(MAX_WARNING_CHARS)).into())
+}
+
 fn wrong_output(outputs: &Outputs, name: &str, wanted: &str) -> String {
     match output(outputs, name) {
         None => format!("it has no output `{name}`; it must write `{name}=…` to the file $BATON_OUTPUT"),
@@ -112,11 +118,10 @@ impl Status {
             is_manual: output(outputs, "manual") == Some("true"),
             requests: requests.max(errors),
             errors,
-            warning: output(outputs, "warning").map(|text| text.chars().take(MAX_WARNING_CHARS).collect()),
         };
         let role = output(outputs, "role").unwrap_or(Role::Primary.word());
         let status = Status::parse(&Outputs::from([("role".to_owned(), role.to_owned())]), false)?;
-        Ok(Status { traffic: Some(Box::new(traffic)), ..status })
+        Ok(Status { traffic: Some(Box::new(traffic)), warning: warning(outputs), ..status })
     }
 
     /// Reads the outputs of `status`.
@@ -138,6 +143,7 @@ impl Status {
             committed: None,
             awaits: None,
             traffic: None,
+            warning: warning(outputs),
         };
         if let Some(text) = get("committed") {
             status.committed = Some(text.parse().map_err(|_| wrong("committed", "a whole number"))?);

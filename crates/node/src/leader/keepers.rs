@@ -43,6 +43,11 @@ pub(crate) fn answer(term: &LeaderTerm, service: &str, report: Report) -> Option
     })
 }
 
+/// Whether the keeper of a side has reported to this leader since a cluster time.
+pub(crate) fn is_heard_since(term: &LeaderTerm, service: &str, region: &str, since_ms: u64) -> bool {
+    lock(&term.keepers.leaders).get(service).and_then(|leader| leader.heard_ms(region)) >= Some(since_ms)
+}
+
 /// Records each change while this coordinator leads.
 pub(super) async fn follow(term: &LeaderTerm) {
     loop {

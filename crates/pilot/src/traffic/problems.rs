@@ -12,7 +12,7 @@ use super::side::{Side, Symptom, sides};
 use crate::facts::Facts;
 use crate::problems::{
     Finding, PATIENCE_MS, finding, format_outage, keeps_failing, last_failure, show, status_failure,
-    unattended,
+    unattended, warnings,
 };
 
 /// A side that was drained this often within an hour calls a person, once.
@@ -24,9 +24,7 @@ pub(crate) fn serves(facts: &Facts<'_>) -> Option<bool> {
         Some(Symptom::Stopped | Symptom::Canary(_)) => Some(false),
         Some(Symptom::Errors { errors, requests }) if errors * 10 >= requests * 9 => Some(false),
         _ => match side.traffic {
-            Some(traffic) => {
-                Some(side.role == Some(Role::Primary) && traffic.shares.iter().any(|share| *share > 0))
-            }
+            Some(traffic) => Some(side.role == Some(Role::Primary) && has_share(traffic)),
             None if side.share.is_in() == Some(false) => Some(false),
             None => facts.canary.succeeds_on(side.region).then_some(true),
         },
@@ -34,6 +32,10 @@ pub(crate) fn serves(facts: &Facts<'_>) -> Option<bool> {
     let all = Vec::from_iter(sides(facts).map(serves));
     let is_served = all.contains(&Some(true));
     (is_served || !all.contains(&None)).then_some(is_served)
+}
+
+fn has_share(traffic: &Traffic) -> bool {
+    traffic.shares.iter().any(|share| *share > 0)
 }
 
 /// Why no side serves.
@@ -59,13 +61,7 @@ pub(crate) fn find(facts: &Facts<'_>) -> Vec<Finding> {
             sides(facts).filter_map(|side| Some(Finding { region: Some(side.region.into()), ..find(side)? })),
         );
     }
-    let mut warnings = Vec::from_iter(sides(facts).filter_map(|side| side.traffic?.warning.as_deref()));
-    warnings.dedup();
-    all.extend(
-        warnings
-            .into_iter()
-            .map(|warning| finding(false, format!("`status` of {name} warns: {warning}"), show(facts))),
-    );
+    all.extend(warnings(facts));
     let unexplained = facts.canary.on(|region| facts.canary.failure_on(region).is_none());
     let judged_ms = sides(facts).map(|side| side.share.judged_ms).max().unwrap_or(0);
     all.extend(
@@ -118,18 +114,8 @@ fn share(side: Side<'_>) -> Option<Finding> {
                 String::new()
             };
             let why = symptom.map_or_else(|| share.symptom.clone(), |symptom| symptom.to_string());
-            let is_in = |traffic: &Traffic| traffic.shares.iter().any(|share| *share > 0);
-            let verb = if facts
-                .side(region)
-                .status
-                .as_ref()
-                .and_then(|last| last.traffic.as_deref())
-                .is_some_and(is_in)
-            {
-                "is draining"
-            } else {
-                "has drained"
-            };
+            let last = facts.side(region).status.as_ref().and_then(|last| last.traffic.as_deref());
+            let verb = if last.is_some_and(has_share) { "is draining" } else { "has drained" };
             let text = format!(
                 "Baton {verb} {name} in {region}{often}: {why}. It returns after {probation} without a fault"
             );

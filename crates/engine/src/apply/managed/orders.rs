@@ -107,8 +107,8 @@ impl State {
             }
             Order::Adopt(region) if may_adopt(&service, region) => {
                 self.services.change_managed(at, name, Some("its status"), |record| {
-                    record.set_writer(region);
-                    record.note_change(region, at.stamp.time_ms);
+                    // The permit has closed the others, so only one that has not answered may have served since.
+                    record.adopt(region, |side| side.status.is_some(), at.stamp.time_ms);
                 });
             }
             Order::Open(region)

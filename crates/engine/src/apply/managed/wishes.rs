@@ -180,8 +180,7 @@ impl State {
         }
         self.services.change_managed(at, name, Some(&request.operator), |record| {
             if is_active && is_first {
-                record.set_writer(region);
-                record.note_change(region, now_ms);
+                record.adopt(region, |_| false, now_ms);
             }
             record.end_attempts(|own, _| !is_active && own == region, false, now_ms);
         });

@@ -6,16 +6,20 @@ use baton_api::{SteerServiceRequest, SteerServiceResponse};
 use baton_engine::managed::Wish;
 use baton_engine::{Answer, Command, State};
 use baton_identity::accept::Caller;
-use baton_lease::Grant;
+use baton_lease::{Grant, Health, RENEW_INTERVAL_MS};
 use baton_plan::since;
 use baton_storage::log::random_id;
 use tokio::time::{Instant, sleep};
 use tonic::Status;
 
 use super::{Handled, OperatorService, without_roles};
+use crate::leader::keepers;
+use crate::leader::term::LeaderTerm;
 
 /// How long a pause waits for its keeper and its runs.
 const PAUSE_TIMEOUT: Duration = Duration::from_secs(4);
+/// How long it first waits for a renewal by the primary's keeper.
+const HOLDER_TIMEOUT: Duration = Duration::from_millis(2 * RENEW_INTERVAL_MS + 500);
 const POLL_INTERVAL: Duration = Duration::from_millis(25);
 
 impl OperatorService {
@@ -24,7 +28,7 @@ impl OperatorService {
         request: SteerServiceRequest,
         caller: &Caller,
     ) -> Handled<SteerServiceResponse> {
-        self.require_leader()?;
+        let term = self.require_leader()?;
         let refusal = "this cluster manages no services yet: upgrade all members, then run `baton cluster upgrade finalize`";
         self.require_version(since::MANAGED_SERVICES, refusal)?;
         let SteerServiceRequest { request_id, operator, name, wish, region, reason } = request;
@@ -46,6 +50,9 @@ impl OperatorService {
         self.require_role(caller, "operator", Some(&self.cluster.read(|state| state.move_plan_of(&name))))?;
         let salt = random_id().map_err(|error| Status::internal(error.to_string()))?;
         let (request, is_pause) = (without_roles(request_id, operator), wish == Wish::Pause);
+        if is_pause {
+            self.require_holder(&term, &name).await?;
+        }
         let (revision, answer) =
             self.propose(Command::Wish { request, service: name.clone(), wish, reason, salt }).await?;
         let mut response = SteerServiceResponse { revision, ..SteerServiceResponse::default() };
@@ -62,6 +69,29 @@ impl OperatorService {
         }
         Ok(response)
     }
+
+    /// A keeper that has just died cannot learn of a pause. Its lease would run out, and nothing would fail over.
+    async fn require_holder(&self, term: &LeaderTerm, name: &str) -> Result<(), Status> {
+        let (since_ms, deadline) = (term.clock.now().time_ms, Instant::now() + HOLDER_TIMEOUT);
+        while let Some(holder) = self.cluster.read(|state| timed_holder(state, name))
+            && !keepers::is_heard_since(term, name, &holder, since_ms)
+        {
+            if Instant::now() >= deadline {
+                return Err(Status::aborted(format!(
+                    "{name} was not paused, because the keeper of its primary in {holder} does not answer, and its lease is about to run out; see `baton status`, and try again"
+                )));
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+        Ok(())
+    }
+}
+
+/// The region whose lease can still run out, if the service is not paused.
+fn timed_holder(state: &State, name: &str) -> Option<String> {
+    let lease = state.managed(name, state.stamp).filter(|service| service.record.pause.is_none())?.lease?;
+    let holder = lease.permit().filter(|permit| matches!(permit.grant, Grant::Timed(_)))?.holder;
+    (lease.health(holder) != Health::RunOut).then(|| lease.regions()[holder].clone())
 }
 
 /// Why the servers and keepers of a paused service cannot be stopped yet.
