@@ -159,15 +159,18 @@ fn receipt(Sample { sender, trace, .. }: &Sample, began_wall_ms: i64, repaired_m
         None => !trace.has_succeeded_since(repaired_ms),
     };
     let gaps = Vec::from_iter(trace.gaps().into_iter().filter(is_within));
-    let (longest, first_ms) = (gaps.iter().max_by_key(|gap| gap.ms)?, gaps.first()?.from.wall_ms);
+    let (longest_ms, first_ms) = (gaps.iter().map(|gap| gap.ms).max()?, gaps.first()?.from.wall_ms);
+    // A second fault can come before the end of the first is recorded.
+    let long = Vec::from_iter(gaps.iter().filter(|gap| gap.ms >= longest_ms.min(MIN_UNSEEN_GAP_MS)));
+    let (from, until) = (long.first()?.from, long.last()?.until);
     let (before, after): (Vec<_>, Vec<_>) =
         trace.spans.iter().partition(|span| trace.stamp(span.first_ago_ms).wall_ms <= first_ms);
     Some(Receipt {
         sender: sender.clone(),
-        last: longest.from,
-        first: longest.until,
+        last: from,
+        first: until,
         acknowledged: before.iter().map(|span| span.requests).fold(0, u64::saturating_add),
-        missing: (trace.counts_writes && longest.until.is_some())
+        missing: (trace.counts_writes && until.is_some())
             .then(|| after.iter().map(|span| span.missing).fold(0, u64::saturating_add)),
     })
 }
@@ -178,17 +181,28 @@ mod tests {
 
     use super::*;
 
-    #[test]
-    fn a_receipt_does_not_take_the_gap_of_the_outage_before() {
-        let at = Stamp { time_ms: 60_000, wall_ms: 60_000 };
-        let success = |ago_ms| Span {
+    const NOW: Stamp = Stamp { time_ms: 60_000, wall_ms: 60_000 };
+
+    fn sample(successes_ago_ms: &[u64]) -> Sample {
+        let success = |&ago_ms| Span {
             first_ago_ms: ago_ms,
             last_ago_ms: ago_ms,
             sent_ago_ms: ago_ms,
             ..Span::default()
         };
-        let trace = Trace { at, spans: [25_000, 12_000, 0].map(success).into(), ..Trace::default() };
-        let receipt = receipt(&Sample { trace, ..Sample::default() }, 47_900, 51_000).expect("a receipt");
-        assert_eq!((receipt.last.wall_ms, receipt.first), (48_000, Some(at)));
+        let spans = successes_ago_ms.iter().map(success).collect();
+        Sample { trace: Trace { at: NOW, spans, ..Trace::default() }, ..Sample::default() }
+    }
+
+    #[test]
+    fn a_receipt_covers_the_gaps_of_two_faults() {
+        let receipt = receipt(&sample(&[50_000, 41_000, 40_000, 0]), 10_000, 55_000).expect("a receipt");
+        assert_eq!((receipt.last.wall_ms, receipt.first), (10_000, Some(NOW)));
+    }
+
+    #[test]
+    fn a_receipt_does_not_take_the_gap_of_the_outage_before() {
+        let receipt = receipt(&sample(&[25_000, 12_000, 0]), 47_900, 51_000).expect("a receipt");
+        assert_eq!((receipt.last.wall_ms, receipt.first), (48_000, Some(NOW)));
     }
 }

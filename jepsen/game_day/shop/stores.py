@@ -42,7 +42,8 @@ class AnySide:
     """Stays with a side until that fails, as drivers with a list of hosts do."""
 
     def __init__(self, store: str) -> None:
-        self.sides = [STORES[store](side) for side in SIDES[store]]
+        self.connect = STORES[store]
+        self.sides = [self.connect(side) for side in SIDES[store]]
         self.lock = threading.Lock()
 
     def add(self, item: str) -> str | None:
@@ -56,7 +57,8 @@ class AnySide:
                     self.sides[0].add(item)
                     return self.sides[0].side
                 except ERRORS:
-                    self.sides.append(self.sides.pop(0))
+                    # An open connection to a standby would hang without a timeout if that freezes.
+                    self.sides.append(self.connect(self.sides.pop(0).side))
             return None
         finally:
             self.lock.release()

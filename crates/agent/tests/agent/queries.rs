@@ -10,7 +10,7 @@ use baton_api::{Action, Native, Outcome, Query, QueryAnswer, action, to_agent};
 
 use crate::bench::{Bench, command, is_alive, kill, wait_for, wait_until};
 
-/// Sends the query until the agent, which needs a lease for it, has started it. A query is lost with its session.
+/// Sends the query until the agent has started it. A query is lost with its session.
 async fn query(bench: &Bench, action: action::Action, purpose: &str, timeout_ms: u64) -> QueryAnswer {
     static QUESTIONS: AtomicU64 = AtomicU64::new(1);
     let environment = BTreeMap::from([("BATON_QUERY".to_owned(), purpose.to_owned())]);

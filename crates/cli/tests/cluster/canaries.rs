@@ -85,6 +85,16 @@ fn an_outage_does_not_end_because_its_only_sender_is_away() {
 }
 
 #[test]
+fn a_canary_goes_on_without_coordinators() {
+    let mut cluster = start_shop(SHORT_LEASES);
+    (1..=3).for_each(|id| cluster.kill_server(id));
+    let written = cluster.witness("count-east").len();
+    cluster.wait_until("more writes than a lease has seconds", || {
+        cluster.witness("count-east").len() > written + 8
+    });
+}
+
+#[test]
 fn a_canary_that_has_never_succeeded_is_a_problem_and_no_outage() {
     let cluster = start_shop("");
     let spec =

@@ -89,9 +89,9 @@ pub struct Outage {
 pub struct Receipt {
     /// The region.
     pub sender: String,
-    /// Its last success before its longest gap.
+    /// Its last success before the outage.
     pub last: Stamp,
-    /// Its first success after that gap, unless it still failed when others succeeded.
+    /// Its first success after the outage, unless it still failed when others succeeded.
     pub first: Option<Stamp>,
     /// How many of its requests had succeeded.
     pub acknowledged: u64,

@@ -100,7 +100,8 @@ impl Watch {
         self.lease_until_ns = Deadline::read(&self.home, &self.identity.boot);
         let now_ns = boottime_ns();
         if first {
-            if now_ns >= self.lease_until_ns {
+            // Nobody repeats a query elsewhere, and a canary must go on without a quorum.
+            if now_ns >= self.lease_until_ns && !self.assignment.is_query() {
                 return Err(not_started("the agent's lease ran out before it started".into()));
             }
             let timeout_ms = self.assignment.timeout_ms;
