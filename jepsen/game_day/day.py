@@ -30,8 +30,15 @@ def read_promotions(desk: Desk, runs: Iterable[Json]) -> Iterator[Promotion]:
 
 
 def read_receipts(desk: Desk, store: str, during: Span) -> list[Span]:
-    outages = [(to_monotonic(one["began_at"]), one["lasted_ms"] / 1000) for one in desk.ask(f"service show {store}")["outages"]]
-    return [span for began, seconds in outages if (span := Span(began, began + seconds)).overlaps(during)]
+    """The probe runs in north. A primary that is cut off may serve its own region for longer."""
+
+    def read(outage: Json) -> Span:
+        for receipt in outage["receipts"]:
+            if receipt["from"] == "north" and receipt["gap_ms"] is not None:
+                return Span(began := to_monotonic(receipt["last_success_at"]), began + receipt["gap_ms"] / 1000)
+        return Span(began := to_monotonic(outage["began_at"]), began + outage["lasted_ms"] / 1000)
+
+    return [span for span in map(read, desk.ask(f"service show {store}")["outages"]) if span.overlaps(during)]
 
 
 def play(desk: Desk, events: Schedule) -> Iterator[Outcome]:
