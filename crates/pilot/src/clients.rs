@@ -73,7 +73,7 @@ pub fn client_news(
             let cause = "its canary failed while the coordinators could record nothing".to_owned();
             return Some(ClientNews::Began { last_wall_ms: Some(gap.from.wall_ms), cause });
         } else if health == Health::Down {
-            let successes = samples.iter().filter_map(|sample| Some(sample.trace.gaps().pop()?.from.wall_ms));
+            let successes = samples.iter().filter_map(|sample| last_success_wall_ms(&sample.trace));
             let last_wall_ms = successes.max().or_else(|| recorded_failure_wall_ms(clients, now));
             return Some(ClientNews::Began { last_wall_ms, cause: judged.cause() });
         }
@@ -110,6 +110,14 @@ pub fn client_news(
     // A managed service has its own questions.
     let Judged::Handwritten(one) = judged else { return None };
     one.canary_page().filter(|_| !clients.is_paged).map(ClientNews::Page)
+}
+
+/// The last success before a failure. The failure may have just ended, because the log follows the reports with a delay.
+fn last_success_wall_ms(trace: &Trace) -> Option<i64> {
+    let is_recent = |until: Stamp| trace.at.time_ms < until.time_ms + REPORT_DELAY_MS;
+    let is_present =
+        |gap: &Gap| gap.until.is_none_or(|until| gap.ms >= MIN_UNSEEN_GAP_MS && is_recent(until));
+    Some(trace.gaps().into_iter().find(is_present)?.from.wall_ms)
 }
 
 /// Since when all senders have failed, by the log. A new leader has no report yet.
@@ -192,6 +200,15 @@ mod tests {
         };
         let spans = successes_ago_ms.iter().map(success).collect();
         Sample { trace: Trace { at: NOW, spans, ..Trace::default() }, ..Sample::default() }
+    }
+
+    #[test]
+    fn an_outage_that_is_recorded_late_begins_before_the_gap_that_has_just_ended() {
+        let began = |successes_ago_ms| last_success_wall_ms(&sample(successes_ago_ms).trace);
+        assert_eq!(
+            [&[17_000, 500][..], &[17_000, 5000], &[1500, 500]].map(began),
+            [43_000, 55_000, 59_500].map(Some)
+        );
     }
 
     #[test]
