@@ -17,6 +17,7 @@ use std::collections::{BTreeMap, HashSet};
 
 use baton_engine::Command;
 use baton_engine::clients::{ClientNews, Receipt, Span, Trace};
+use baton_engine::managed::Wish;
 use baton_pilot::{ROWS, Row, Sample};
 
 use crate::faults::Fault;
@@ -278,6 +279,34 @@ fn after_a_restore_a_silent_side_is_awaited_and_its_commits_are_kept() {
     world.wait(60_000);
     assert!(next(&world).starts_with("baton service discard shop west"), "{}", next(&world));
     assert!(world.hosts[1].server.log.starts_with(&commits));
+}
+
+#[test]
+fn an_accepted_loss_does_not_cover_the_commits_of_a_side_that_has_been_silent_since_a_restore() {
+    for fault in [Fault::Cut(0), Fault::PowerOff(0)] {
+        let mut world = World::new(Setting::Database, &ROWS);
+        world.strike(fault);
+        world.wait(20_000);
+        assert!(world.commits(1));
+        assert!(
+            [Fault::PowerOff(1), Fault::Restore, Fault::Repair(0)].into_iter().all(|next| world.strike(next))
+        );
+        world.wait(40_000);
+        for (region, active) in [("east".into(), true), ("west".into(), false)] {
+            let (request, service, reason) = (world.request(), "shop".into(), "a guess".into());
+            assert!(world.propose(Command::SetService { request, service, region, active, reason }));
+        }
+        assert!(world.wish(Wish::AcceptLoss("east".into())), "{fault:?}");
+        world.wait(40_000);
+        assert!(world.commits(0), "{fault:?}");
+
+        let commits = world.hosts[1].server.log.clone();
+        world.strike(Fault::Repair(1));
+        world.wait(60_000);
+        assert!(world.hosts[1].server.log.starts_with(&commits), "{fault:?}");
+        let question = world.decisions[0].question.as_ref().expect("a question");
+        assert!(question.next.starts_with("baton service discard shop west"), "{}", question.next);
+    }
 }
 
 #[test]

@@ -6,7 +6,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::result::ActionResult;
-use crate::attempt::{Action, Assignment, Call};
+use crate::attempt::{Action, Assignment, Call, QUERY_TOKEN};
 use crate::attempt_dir::AttemptDir;
 use crate::lease::Deadline;
 use crate::os::host::{boot_id, boottime_ns};
@@ -98,7 +98,7 @@ impl NativeCall {
             return Err(ActionResult::NotStarted(format!("stopped before anything was sent: {reason}")));
         }
         let boot = boot_id().unwrap_or_default();
-        if boottime_ns() >= Deadline::read(self.attempt.home(), &boot) {
+        if self.token != QUERY_TOKEN && boottime_ns() >= Deadline::read(self.attempt.home(), &boot) {
             let why = "the agent's lease ran out before anything was sent";
             return Err(ActionResult::NotStarted(why.into()));
         }

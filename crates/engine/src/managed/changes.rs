@@ -150,7 +150,8 @@ impl ManagedState {
             if other == region {
                 (side.standing, side.may_discard, side.fork) = (Standing::Stale, false, None);
             } else {
-                side.may_discard |= is_accepted;
+                // Nobody can have accepted the loss of commits that no answer has shown.
+                side.may_discard |= is_accepted && side.standing != Standing::Unchecked;
                 if !matches!(side.standing, Standing::Diverged | Standing::Unchecked) {
                     side.standing = standing;
                 }
