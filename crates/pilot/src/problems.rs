@@ -294,10 +294,18 @@ fn takeover(facts: &Facts<'_>) -> Outlook {
     let (service, name, writer) = (&facts.service, facts.service.name, facts.writer);
     let has_data = |region: &str| facts.side(region).position().is_some();
     let others = facts.others().filter(|region| service.may_take_over(region));
-    match (
-        facts.successor(),
-        others.min_by_key(|region| (!has_data(region), !facts.answers(region), service.rank(region))),
-    ) {
+    let other = others.min_by_key(|region| (!has_data(region), !facts.answers(region), service.rank(region)));
+    let loss_ms = |region: &str| service.loss_ms(region).unwrap_or(u64::MAX);
+    // If both losses are unknown, the higher position is the best guess.
+    let has_less = |other: &str| {
+        service.role(other).is_some()
+            && loss_ms(writer) <= loss_ms(other)
+            && facts.side(other).position() < facts.side(writer).position()
+    };
+    let prefers_writer =
+        has_lost_data(facts) && other.is_some_and(|other| !has_data(other) || has_less(other));
+    let fit_writer = (prefers_writer && service.obstacle(writer).is_none()).then_some(writer);
+    match (facts.successor().or(fit_writer), other) {
         (Some(side), _) if facts.has_just_failed(Job::Move, side) => {
             outlook(last_failure(facts, Job::Move, side), show(facts))
         }
@@ -337,11 +345,7 @@ fn takeover(facts: &Facts<'_>) -> Outlook {
             show(facts),
         ),
         (None, Some(other)) if service.file.beside.is_none() => {
-            // If nobody knows what the other side lacks either, the higher position is the best guess.
-            let has_less = service.role(other).is_some()
-                && service.loss_ms(other).is_none()
-                && facts.side(other).position() < facts.side(writer).position();
-            let best = if has_lost_data(facts) && (!has_data(other) || has_less) { writer } else { other };
+            let best = if prefers_writer { writer } else { other };
             // A person can accept the loss of a side that is stopped, because the move starts it.
             let obstacle = match service.obstacle(best) {
                 Some(Obstacle::NotRunning) if facts.side(best).standing != Standing::Copy => {

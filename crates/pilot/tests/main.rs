@@ -256,6 +256,25 @@ fn of_two_sides_with_older_data_the_one_with_more_is_recommended() {
 }
 
 #[test]
+fn a_primary_with_older_data_is_recommended_if_its_copy_has_even_less() {
+    for age_ms in [6000, 40_000] {
+        let mut world = World::new(Setting::Database, &ROWS);
+        world.wait(5000);
+        let old = world.hosts[1].server.log.len();
+        world.wait(50_000);
+        let newer = world.hosts[0].server.log.len();
+        world.wait(age_ms);
+        for (host, commits) in world.hosts.iter_mut().zip([newer, old]) {
+            host.server.stop();
+            host.server.log.truncate(commits);
+        }
+        world.wait(45_000);
+        let question = world.decisions[0].question.as_ref().expect("a question");
+        assert_eq!(question.next, "baton service move shop --to east --accept-loss", "{}", question.text);
+    }
+}
+
+#[test]
 fn after_a_restore_a_silent_side_is_awaited_and_its_commits_are_kept() {
     let mut world = World::new(Setting::Database, &ROWS);
     world.strike(Fault::Cut(0));
