@@ -1,5 +1,6 @@
 //! Faults for tests: killing, freezing and copying processes, and finding the processes that an agent has started.
 
+use std::net::TcpStream;
 use std::path::Path;
 use std::process::Child;
 
@@ -56,6 +57,7 @@ impl Cluster {
         self.stop_server(id);
         self.server(id).add(&[option, &address]);
         self.start_server(id);
+        self.wait_until("the new port to open", || TcpStream::connect(&address).is_ok());
         address
     }
 
