@@ -182,6 +182,37 @@ fn a_service_waits_for_its_need_although_only_their_agent_is_lost() {
 }
 
 #[test]
+fn an_agent_that_returns_is_asked_for_its_side_although_the_answer_of_another_is_open() {
+    let mut cluster = Cluster::start(&[("e1", "east"), ("w1", "west")], SHORT_LEASES);
+    let file = format!(
+        "apiVersion: baton/v1
+kind: Service
+metadata: {{name: web}}
+spec:
+  sides: [{{region: east, agent: e1}}, {{region: west, agent: w1}}]
+  commands:
+    status:
+      command: echo $BATON_REGION >> {}-$BATON_SIDE; [ $BATON_REGION = $BATON_SIDE ] || sleep 600; echo share=100 > $BATON_OUTPUT
+      timeout: 5m
+    drain: 'true'
+    admit: 'true'
+",
+        cluster.file("asked")
+    );
+    let wait_until_west_is_asked_in = |cluster: &Cluster, region: &str| {
+        cluster
+            .wait_until(region, || cluster.witness("asked-west").last().is_some_and(|last| last == region));
+    };
+    cluster.register("service", "web", &file);
+    wait_until_west_is_asked_in(&cluster, "west");
+
+    cluster.kill_agent("w1");
+    wait_until_west_is_asked_in(&cluster, "east");
+    cluster.start_agent("w1");
+    wait_until_west_is_asked_in(&cluster, "west");
+}
+
+#[test]
 fn its_page_shows_an_outage_and_moves_and_pauses_it() {
     let Some(mut browser) = Chromium::open() else { return };
     let mut cluster = Cluster::start(&[("e1", "east"), ("w1", "west")], SHORT_LEASES);

@@ -24,8 +24,19 @@ const MIN_ROUND_INTERVAL: Duration = Duration::from_millis(2);
 /// The pause after an order that was refused, or a question that got no answer.
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
-/// A service and one of its sides, or the service alone for its orders. Each has at most one task at a time.
-type Subject = (String, Option<String>);
+/// Each subject has at most one task at a time.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Subject {
+    Orders {
+        service: String,
+    },
+    /// The agent is part of it, so that a question to a dead agent does not hold up the one to its replacement.
+    Status {
+        service: String,
+        region: String,
+        agent: String,
+    },
+}
 /// Reads the outputs of `status`.
 type Reader = fn(&BTreeMap<String, String>) -> Result<Status, String>;
 
@@ -42,27 +53,31 @@ pub(super) async fn follow(term: &Arc<LeaderTerm>) {
         let names = term.cluster.read(managed_names);
         for name in &names {
             let (sides, orders) = term.cluster.read(|state| {
-                let sides = baton_pilot::due_sides(state, name, now).into_iter().map(str::to_owned);
+                let sides = baton_pilot::due_sides(state, name, now).into_iter().filter_map(|region| {
+                    Some((region.to_owned(), state.managed(name, now)?.asked_side(region)?.agent.clone()))
+                });
                 let orders = baton_pilot::decide(state, name, now).map(|decision| decision.orders);
                 (Vec::from_iter(sides), orders.zip(state.service(name).map(|(_, record)| record.generation)))
             });
-            for region in sides {
-                let (term, subject) = (Arc::clone(term), (name.clone(), Some(region.clone())));
+            for (region, agent) in sides {
+                let subject = Subject::Status { service: name.clone(), region: region.clone(), agent };
+                let (term, name) = (Arc::clone(term), name.clone());
                 if busy.insert(subject.clone()) {
                     tasks.spawn(async move {
-                        if record_status(&term, &subject.0, region).await.is_none() {
+                        if record_status(&term, &name, region).await.is_none() {
                             sleep(RETRY_INTERVAL).await;
                         }
                         subject
                     });
                 }
             }
-            let (term, subject) = (Arc::clone(term), (name.clone(), None));
+            let (term, name, subject) =
+                (Arc::clone(term), name.clone(), Subject::Orders { service: name.clone() });
             if let Some((orders, generation)) = orders.filter(|(orders, _)| !orders.is_empty())
                 && busy.insert(subject.clone())
             {
                 tasks.spawn(async move {
-                    steer(&term, &subject.0, generation, orders).await;
+                    steer(&term, &name, generation, orders).await;
                     subject
                 });
             }
