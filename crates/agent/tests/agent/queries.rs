@@ -70,6 +70,22 @@ async fn a_query_that_only_connects_sends_no_request() {
     assert_eq!(received, "");
 }
 
+#[tokio::test]
+async fn a_native_query_sends_its_request_although_the_lease_has_run_out() {
+    let bench = Bench::start_with_short_lease().await;
+    wait_until("the agent has a lease", || bench.data_dir().join("lease").exists()).await;
+    bench.leader.let_lease_expire().await;
+    let server = TcpListener::bind("127.0.0.1:0").unwrap();
+    let asked = format!(r#"{{"url": "http://{}/health"}}"#, server.local_addr().unwrap());
+    let http = action::Action::Native(Native { kind: "http".into(), asked });
+    let first_request = tokio::task::spawn_blocking(move || {
+        let mut start = [0; 11];
+        server.accept().unwrap().0.read_exact(&mut start).map(|()| start).ok()
+    });
+    let request = async { assert_eq!(first_request.await.unwrap(), Some(*b"GET /health")) };
+    tokio::join!(query(&bench, http, "ask", 60_000), request);
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn the_output_of_a_query_does_not_pile_up_in_its_supervisor() {
     let bench = Bench::start().await;

@@ -77,6 +77,7 @@ impl Cluster {
     pub(crate) fn observe_agent(&mut self, name: &str) -> String {
         let address = free_addresses(&self.host, 1).remove(0);
         self.restart_agent(name, &["--observe", &address]);
+        self.wait_until("the new port to open", || TcpStream::connect(&address).is_ok());
         address
     }
 
