@@ -2,3 +2,7 @@
 
 mod problems;
 mod search;
+
+/// The searches spend a quarter of their time in the system's allocator.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

@@ -24,6 +24,10 @@ use crate::faults::Fault;
 use crate::laws::Harm;
 use crate::world::{Setting, TICK_MS, World};
 
+/// The searches spend a quarter of their time in the system's allocator.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// A world is at rest if its states have been known for this long.
 const REST_MS: u64 = 65_000;
 
