@@ -279,6 +279,29 @@ fn a_primary_with_older_data_is_recommended_if_its_copy_has_even_less() {
 }
 
 #[test]
+fn a_stopped_side_with_unknown_data_is_started_before_a_loss_is_recommended() {
+    let mut world = World::new(Setting::Guarded, &ROWS);
+    world.strike(Fault::PowerOff(0));
+    world.wait(60_000);
+    world.strike(Fault::Repair(0));
+    world.hosts.iter_mut().for_each(|host| host.server.stop());
+    world.hosts[1].server.log.truncate(4);
+    world.wait(90_000);
+    let question = |world: &World| world.decisions[0].question.clone().expect("a question");
+    assert_eq!(
+        question(&world).next,
+        "on the host in east: start the server of shop",
+        "{:?}",
+        question(&world)
+    );
+    assert!(question(&world).text.contains("east is stopped, and may have more data"));
+
+    world.hosts[0].server.start(Setting::Guarded);
+    world.wait(10_000);
+    assert_eq!(question(&world).next, "baton service move shop --to east --accept-loss");
+}
+
+#[test]
 fn after_a_restore_a_silent_side_is_awaited_and_its_commits_are_kept() {
     let mut world = World::new(Setting::Database, &ROWS);
     world.strike(Fault::Cut(0));
