@@ -24,6 +24,8 @@ use crate::os::open_files;
 use crate::query::{Queries, failure_message};
 
 const REPORT_INTERVAL: Duration = Duration::from_millis(500);
+/// A sender that has stood still for this long begins anew, or its own pause would count as a gap of the service.
+const MAX_PAUSE_MS: u64 = 3000;
 /// The oldest open request gets its whole timeout, so a slow server still succeeds. The others make room after this time,
 /// or after two intervals.
 const MIN_PATIENCE: Duration = Duration::from_secs(1);
@@ -57,6 +59,8 @@ pub(crate) struct Canaries {
 struct Running {
     order: Rc<Order>,
     trace: Rc<RefCell<Trace>>,
+    /// When the thread was last seen to run.
+    awake_ms: u64,
     /// Dropping them ends the requests.
     _targets: JoinSet<()>,
 }
@@ -95,10 +99,21 @@ async fn follow(
             }
             _ = ticks.tick(), if !running.is_empty() => {
                 let now_ms = now_ms();
+                restart_paused(&mut running, now_ms, &queries);
                 let all = running.iter().map(|(name, one)| (name.clone(), one.trace.borrow().report(one.order.revision, now_ms)));
                 reports.send_replace(CanaryReports { canaries: all.collect() });
             }
         }
+    }
+}
+
+/// A drill keeps its pause as a gap, because it has to prove that there was none.
+fn restart_paused(running: &mut BTreeMap<String, Running>, now_ms: u64, queries: &Rc<Queries>) {
+    let has_paused = |_: &String, one: &mut Running| {
+        now_ms >= std::mem::replace(&mut one.awake_ms, now_ms) + MAX_PAUSE_MS && !one.order.is_drill
+    };
+    for (_, paused) in Vec::from_iter(running.extract_if(.., has_paused)) {
+        obey(running, Order::clone(&paused.order), queries);
     }
 }
 
@@ -112,6 +127,7 @@ fn obey(running: &mut BTreeMap<String, Running>, order: Order, queries: &Rc<Quer
     let is_same_request = known.as_ref().is_some_and(|known| known.order.revision == order.revision);
     let has_same_targets =
         known.as_ref().is_some_and(|known| known.order.targets.keys().eq(order.targets.keys()));
+    let awake_ms = known.as_ref().map_or_else(now_ms, |known| known.awake_ms);
     let (trace, order) = (known.map_or_else(new, |known| known.trace), Rc::new(order));
     if !is_same_request {
         trace.borrow_mut().forget_counts();
@@ -132,7 +148,7 @@ fn obey(running: &mut BTreeMap<String, Running>, order: Order, queries: &Rc<Quer
         };
         targets.spawn_local(Rc::new(target).ask_regularly());
     }
-    running.insert(order.name.clone(), Running { order, trace, _targets: targets });
+    running.insert(order.name.clone(), Running { order, trace, awake_ms, _targets: targets });
 }
 
 /// The requests of one canary to one server.

@@ -1,6 +1,7 @@
 //! Canaries that are commands, with files as their servers. The trials `clients` and `own-failover` have real servers.
 
-use serde_json::Value;
+use rustix::process::Signal;
+use serde_json::{Value, json};
 
 use crate::support::marks::assert_contains;
 use crate::support::{Cluster, SHORT_LEASES};
@@ -82,6 +83,25 @@ fn an_outage_does_not_end_because_its_only_sender_is_away() {
         outages[0]["ended_at"].is_null().then_some(outages)
     });
     assert!(outages[0].is_object() && outages[1].is_null(), "{outages}");
+}
+
+#[test]
+fn the_time_in_which_a_sender_was_frozen_is_in_no_receipt() {
+    let cluster = start_shop(SHORT_LEASES);
+    cluster.signal_agent("n1", Signal::STOP);
+    cluster.wait_until("the end of its lease", || {
+        cluster.json(&["cluster", "status"])["agents"][0]["status"] != "live"
+    });
+    std::fs::rename(cluster.path("count-east"), cluster.path("away")).expect("the server ends");
+    cluster.signal_agent("n1", Signal::CONT);
+    wait_for_health(&cluster, "down");
+    std::fs::rename(cluster.path("away"), cluster.path("count-east")).expect("the server returns");
+
+    let outage = cluster.wait_for("the end of the outage", || {
+        Some(wait_for_health(&cluster, "serving")["outages"][0].take())
+            .filter(|one| one["ended_at"].is_string())
+    });
+    assert_eq!(outage["receipts"], json!([]), "{outage}");
 }
 
 #[test]
