@@ -98,8 +98,8 @@ async fn follow(
                 changed.into_iter().for_each(|order| obey(&mut running, order, &queries));
             }
             _ = ticks.tick(), if !running.is_empty() => {
+                restart_paused(&mut running, now_ms(), &queries);
                 let now_ms = now_ms();
-                restart_paused(&mut running, now_ms, &queries);
                 let all = running.iter().map(|(name, one)| (name.clone(), one.trace.borrow().report(one.order.revision, now_ms)));
                 reports.send_replace(CanaryReports { canaries: all.collect() });
             }
