@@ -114,6 +114,7 @@ def hold(schedule: Callable[[Desk], Schedule], release: Path, image: Path, out: 
         problems.append(f"the day could not go on: {error}")
     finally:
         save_logs(desk, out)
+    problems += [f"a panic in {host.name}: {line}" for host in desk.hosts for line in host.journal().splitlines() if " panicked at " in line]
     if outcomes:
         (out / "figures.md").write_text(table := render_table(outcomes))
         (out / "orders.svg").write_text(render_plot(outcomes, desk.kills), encoding="utf-8")

@@ -116,7 +116,8 @@ class Desk(Administrator):
         wait_for("the ledger", lambda: f"{run} open" in self.north.read(LEDGER))
         yield run
         self.north.write(f"/var/lib/baton-agent/{run}.go", "")
-        self.baton(f"run wait {run}")
+        # The step is in doubt until an agent that has just been frozen reports again.
+        self.retry(f"run wait {run}")
 
 
 def read_records(host: Host, program: str) -> list[Json]:
