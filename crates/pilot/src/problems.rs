@@ -344,16 +344,6 @@ fn takeover(facts: &Facts<'_>) -> Outlook {
             format!("Baton does not fail over, because these regions do not reach {other} either"),
             show(facts),
         ),
-        (None, Some(other)) if prefers_writer && !has_data(other) && !facts.is_running(other) => outlook(
-            format!(
-                "{}, and may have more data. Baton compares both sides once it runs. If its data is gone for good, `baton service move {name} --to {writer} --accept-loss` gives it up",
-                describe(facts, other)
-            ),
-            match service.has_agent(other) {
-                true => format!("on the host in {other}: start the server of {name}"),
-                false => service.remedy(other, Obstacle::NoAgent),
-            },
-        ),
         (None, Some(other)) if service.file.beside.is_none() => {
             let best = if prefers_writer { writer } else { other };
             // A person can accept the loss of a side that is stopped, because the move starts it.
@@ -365,7 +355,13 @@ fn takeover(facts: &Facts<'_>) -> Outlook {
             };
             let way_out = match obstacle {
                 Obstacle::Loss(_) if best == writer && service.unfenced(best).is_none() => {
-                    format!(". {other} has less data")
+                    match has_data(other) || facts.is_running(other) {
+                        true => format!(". {other} has less data"),
+                        false => format!(
+                            ". {}, and may have more data. Start it before you accept the loss, so that Baton can compare both sides",
+                            describe(facts, other)
+                        ),
+                    }
                 }
                 Obstacle::Loss(_) | Obstacle::NoFence => fence_by_hand(facts, best),
                 _ if has_lost_data(facts) && service.agent(best).is_none_or(|agent| !agent.live) => format!(

@@ -239,15 +239,6 @@ impl World {
                 self.hosts[side_in(region)].server.is_stray = false;
                 self.wish(Wish::AcceptLoss(region.into()));
             }
-            [.., region, "start", "the", "server", "of", _] if has_lost_data || has_stray => {
-                let server = &mut self.hosts[side_in(region.trim_end_matches(':'))].server;
-                if server.lineage.is_some() {
-                    return server.start(self.setting);
-                }
-                // A server without data does not start. The question names a command for that case.
-                let text = self.decisions[0].question.as_ref().expect("a question").text.clone();
-                self.answer(text.rsplit('`').nth(1).expect("a command"));
-            }
             [_, "service", "discard", _, region, ..] if has_stray || has_lost_data || is_restored => {
                 self.wish(Wish::Discard(region.into()));
             }

@@ -279,7 +279,7 @@ fn a_primary_with_older_data_is_recommended_if_its_copy_has_even_less() {
 }
 
 #[test]
-fn a_stopped_side_with_unknown_data_is_started_before_a_loss_is_recommended() {
+fn a_stopped_side_with_unknown_data_is_not_said_to_have_less() {
     let mut world = World::new(Setting::Guarded, &ROWS);
     world.strike(Fault::PowerOff(0));
     world.wait(60_000);
@@ -288,13 +288,8 @@ fn a_stopped_side_with_unknown_data_is_started_before_a_loss_is_recommended() {
     world.hosts[1].server.log.truncate(4);
     world.wait(90_000);
     let question = |world: &World| world.decisions[0].question.clone().expect("a question");
-    assert_eq!(
-        question(&world).next,
-        "on the host in east: start the server of shop",
-        "{:?}",
-        question(&world)
-    );
-    assert!(question(&world).text.contains("east is stopped, and may have more data"));
+    let text = question(&world).text;
+    assert!(text.contains("east is stopped, and may have more data. Start it before"), "{text}");
 
     world.hosts[0].server.start(Setting::Guarded);
     world.wait(10_000);
