@@ -188,6 +188,26 @@ def seconds_between(receipt: Json) -> float:
     return (first - last).total_seconds()
 
 
+@group.trial(REWINDS)
+def unseen_by_canaries(shop: Shop) -> None:
+    """Nobody can renew the lease. One sender is cut off, and the other one loses its results."""
+    shop.manage()
+    await_canaries(shop)
+    began, world = time.monotonic(), shop.world
+    world.kill("coordinator", "east")
+    world.cut("west")
+    wait_for("an outage", lambda: not shop.client.side(within_s=10))
+    world.kill("agent", "north")
+    world.spawn("agent", "north")
+    world.spawn("coordinator", "east")
+    shop.client.await_writes()
+    gap_s = max(shop.client.gaps(began))
+    [outage] = wait_for("the record", lambda: [one for one in shop.show()["outages"] if one["ended_at"]])
+    print(f"the client waited {gap_s:.1f} s, and the record says {outage['lasted_ms'] / 1000:.1f} s: {outage['cause']}")
+    assert abs(outage["lasted_ms"] / 1000 - gap_s) <= MAX_RECEIPT_ERROR_S, outage
+    world.heal("west")
+
+
 # After so many failovers, a service is `degraded`.
 repeated = Group("clients", NEEDS, Shop)
 

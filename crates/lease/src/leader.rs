@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::lease::Lease;
 use crate::permit::{Grant, Permit};
-use crate::report::{Fault, Report, Status};
+use crate::report::{Fault, Lapse, Report, Status};
 use crate::sides::{PerSide, Side, Sides};
 use crate::{CONFIRM_TIMEOUT_MS, HEARD_TIMEOUT_MS, MARGIN_MS, RENEW_INTERVAL_MS};
 
@@ -119,6 +119,13 @@ impl Leader {
     /// When the keeper in a region has last reported.
     pub fn heard_ms(&self, region: &str) -> Option<u64> {
         self.reports.get(region).map(|(at_ms, _)| *at_ms)
+    }
+
+    /// The holder's last lapse, once keepers and agents have had the time to find this leader.
+    pub fn lapse(&self, lease: &Lease, now_ms: u64) -> Option<Lapse> {
+        let (age_ms, report) = self.heard(&lease.regions()[lease.permit()?.holder], now_ms)?;
+        let lapse = report.lapse.filter(|_| now_ms >= self.began_ms + HEARD_TIMEOUT_MS)?;
+        Some(Lapse { ago_ms: lapse.ago_ms.saturating_add(age_ms), ..lapse })
     }
 
     /// The present facts, and for how long the holder's timer has been over. `can_take_over` judges all of a side but its keeper.

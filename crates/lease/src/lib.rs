@@ -20,7 +20,7 @@ pub use keeper::{Answers, Gate, Keeper};
 pub use leader::{Leader, Observation, Promises};
 pub use lease::{Health, Lease, Progress};
 pub use permit::{Grant, KeeperId, Permit};
-pub use report::{Coverage, Fault, Opening, Report, Status};
+pub use report::{Coverage, Fault, Lapse, Opening, Report, Status};
 pub use sides::{PerSide, Side, Sides};
 
 /// How often a keeper asks the leader and the other keepers.

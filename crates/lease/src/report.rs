@@ -126,4 +126,24 @@ pub struct Report {
     /// The region of the keeper that is asked. Two addresses may lead to one keeper, which must not count twice.
     #[serde(default)]
     pub addressee: Option<String>,
+    /// The last lapse of its side. No leader has seen one that began and ended without a quorum.
+    #[serde(default)]
+    pub lapse: Option<Lapse>,
+}
+
+/// A time in which the holder's ports were closed only because nobody renewed its permit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Lapse {
+    /// Its length.
+    pub lasted_ms: u64,
+    /// The time since its end.
+    pub ago_ms: u64,
+}
+
+impl Lapse {
+    /// A lapse with these values.
+    pub fn new(lasted_ms: u64, ago_ms: u64) -> Lapse {
+        Lapse { lasted_ms, ago_ms }
+    }
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use baton_engine::clients::{CanaryResult, ClientNews, Clients, Gap, Outage, Receipt, Trace};
 use baton_engine::managed::Health;
 use baton_engine::{Stamp, State};
+use baton_lease::Lapse;
 use baton_plan::canary::MAX_SENDERS;
 
 use crate::health::Judged;
@@ -112,6 +113,17 @@ pub fn client_news(
     one.canary_page().filter(|_| !clients.is_paged).map(ClientNews::Page)
 }
 
+/// The outage of a lapse that the log lacks. The senders get the time to report it first, because they add receipts.
+pub fn lapse_news(state: &State, name: &str, lapse: Lapse, now: Stamp) -> Option<ClientNews> {
+    let (clients, ended) = (state.service(name)?.1.clients(), now.earlier_by(lapse.ago_ms));
+    // A wall clock that jumps must not turn a recorded lapse into a new one.
+    let known_ms = clients.outages.back().map_or(Some(0), |last| Some(last.ended?.time_ms))?;
+    let is_news = ended.time_ms >= known_ms.max(state.retention.deleted_until_ms) + MIN_UNSEEN_GAP_MS
+        && ended.wall_ms > clients.floor_wall_ms();
+    (is_news && lapse.lasted_ms >= MIN_UNSEEN_GAP_MS && lapse.ago_ms >= 2 * REPORT_DELAY_MS)
+        .then(|| ClientNews::Lapse { began_wall_ms: ended.earlier_by(lapse.lasted_ms).wall_ms, ended })
+}
+
 /// The last success before a failure. The failure may have just ended, because the log follows the reports with a delay.
 fn last_success_wall_ms(trace: &Trace) -> Option<i64> {
     let is_recent = |until: Stamp| trace.at.time_ms < until.time_ms + REPORT_DELAY_MS;
@@ -124,7 +136,7 @@ fn last_success_wall_ms(trace: &Trace) -> Option<i64> {
 fn recorded_failure_wall_ms(clients: &Clients, now: Stamp) -> Option<i64> {
     let since = |result: &CanaryResult| Some(result.failure.as_ref().filter(|one| !one.is_refusal)?.since_ms);
     let since_ms = clients.results.iter().map(since).collect::<Option<Vec<_>>>()?.into_iter().max()?;
-    Some(now.wall_ms.saturating_sub_unsigned(now.time_ms.saturating_sub(since_ms)))
+    Some(now.earlier_by(now.time_ms.saturating_sub(since_ms)).wall_ms)
 }
 
 /// Whether the senders have only just gone, and no run has done anything that could have ended the outage.

@@ -28,7 +28,7 @@ use baton_engine::managed::{Health, Order, Question, Report};
 use baton_engine::readiness::Problem;
 use baton_engine::{Stamp, State};
 
-pub use crate::clients::{Sample, client_news, senders};
+pub use crate::clients::{Sample, client_news, lapse_news, senders};
 use crate::facts::Facts;
 pub use crate::facts::HANG_LOSS_MS;
 use crate::health::Judged;

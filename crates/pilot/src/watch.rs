@@ -41,7 +41,7 @@ pub fn due_sides<'a>(state: &'a State, name: &str, now: Stamp) -> Vec<&'a str> {
             true => side.answered_ms + QUICK_INTERVAL_MS,
             false => (side.asked_ms + service.file.interval_ms).max(side.answered_ms + QUICK_INTERVAL_MS),
         };
-        facts.now_ms >= due_ms && !side.is_hidden() && service.asked_side(region).is_some()
+        facts.now_ms >= due_ms && !side.is_hidden() && service.asked_agent(region).is_some()
     };
     facts.regions().filter(is_due).collect()
 }

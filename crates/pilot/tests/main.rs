@@ -18,6 +18,7 @@ use std::collections::{BTreeMap, HashSet};
 use baton_engine::Command;
 use baton_engine::clients::{ClientNews, Receipt, Span, Trace};
 use baton_engine::managed::Wish;
+use baton_lease::Lapse;
 use baton_pilot::{ROWS, Row, Sample};
 
 use crate::faults::Fault;
@@ -366,6 +367,25 @@ fn an_outage_ends_only_with_a_success_after_the_last_repair() {
         let news = baton_pilot::client_news(&world.state, "shop", (&samples, true), 0, world.now());
         assert_eq!(matches!(news, Some(ClientNews::Ended(_))), has_ended, "{news:?}");
     }
+}
+
+#[test]
+fn a_lapse_that_no_canary_reports_becomes_one_outage() {
+    let mut world = World::new(Setting::Database, &ROWS);
+    world.wait(60_000);
+    let news = |world: &World, lasted_ms, ago_ms| {
+        baton_pilot::lapse_news(&world.state, "shop", Lapse::new(lasted_ms, ago_ms), world.now())
+    };
+    assert_eq!([news(&world, 2000, 10_000), news(&world, 18_000, 1000)], [None, None]);
+
+    let revision = world.state.service("shop").expect("a service").1.clients().revision;
+    let (lapse, now) = (news(&world, 18_000, 10_000).expect("an outage"), world.now());
+    assert!(world.propose(Command::RecordClients { service: "shop".into(), revision, news: lapse }));
+    let outage = world.state.service("shop").expect("a service").1.clients().outages[0].clone();
+    assert_eq!((outage.began_wall_ms, outage.ended), (now.wall_ms - 28_000, Some(now.earlier_by(10_000))));
+
+    world.wait(5000);
+    assert_eq!(news(&world, 18_000, 14_900), None);
 }
 
 #[test]

@@ -231,9 +231,9 @@ impl Shop {
             let asked = self
                 .state
                 .managed("shop", now)
-                .and_then(|service| service.asked_side(REGIONS[side]))
+                .and_then(|service| service.asked_agent(REGIONS[side]))
                 .unwrap();
-            if !self.sides[side_in(&asked.region)].has_no_agent {
+            if !self.sides[side_in(&asked.join.region)].has_no_agent {
                 let (service, region, answer) = ("shop".into(), REGIONS[side].into(), Ok(self.status(side)));
                 self.propose(Command::RecordStatus { service, region, asked: now, answer });
             }
@@ -421,7 +421,7 @@ fn a_side_is_not_returned_by_the_agent_of_a_sick_one() {
     shop.strike(Errors(1, 100));
     shop.wait(5).unwrap();
     let service = shop.state.managed("shop", shop.stamp()).unwrap();
-    assert_eq!(service.runner(REGIONS[0]).unwrap().region, REGIONS[0]);
+    assert_eq!(service.runner(REGIONS[0]).unwrap().join.region, REGIONS[0]);
 }
 
 #[test]

@@ -23,6 +23,8 @@ pub const COPIES: &str = "copies";
 pub const SIDES: &str = "sides";
 /// The parameter of `admit` with the side's part of its usual traffic, in percent.
 pub const SHARE: &str = "share";
+/// The parameter with the agent that runs `drain` or `admit`.
+pub const RUNNER: &str = "agent-of-from";
 /// The value of `with` that says how many requests of a side may fail, in percent.
 pub const MAX_ERRORS: &str = "max-errors";
 /// The exit code with which `follow` refuses to discard commits.

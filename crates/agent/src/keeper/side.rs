@@ -8,8 +8,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use baton_lease::{
-    Answers, Coverage, Fault, Gate, Grant, HEARD_TIMEOUT_MS, Keeper, KeeperId, Permit, RENEW_INTERVAL_MS,
-    Report, Status,
+    Answers, Coverage, Fault, Gate, Grant, HEARD_TIMEOUT_MS, Keeper, KeeperId, Lapse, Permit,
+    RENEW_INTERVAL_MS, Report, Status,
 };
 use baton_storage::log::random_id;
 
@@ -53,6 +53,8 @@ pub(super) struct Side {
     answered_ms: [Option<u64>; 2],
     /// When the keeper of each other region last answered.
     peers_ms: BTreeMap<String, u64>,
+    /// The beginning and the end of the last lapse.
+    lapse_ms: Option<(u64, u64)>,
 }
 
 impl Side {
@@ -116,6 +118,7 @@ impl Side {
             started_ms: now_ms(),
             answered_ms: [None; 2],
             peers_ms: BTreeMap::new(),
+            lapse_ms: None,
         })
     }
 
@@ -124,11 +127,15 @@ impl Side {
         self.timers[usize::from(self.setting.1?)]
     }
 
+    /// When a timed gate closes at the latest.
+    fn closing_ms(&self) -> Option<u64> {
+        let adopted_ms = self.started_ms + self.keeper.timer_ms().unwrap_or(0);
+        self.setting.1.map(|_| self.timer().map_or(adopted_ms, |timer| timer.began_ms + timer.lasts_ms))
+    }
+
     /// For how long a timed gate stays open at most.
     pub(super) fn left_ms(&self) -> Option<u64> {
-        let adopted_ms = self.started_ms + self.keeper.timer_ms().unwrap_or(0);
-        let until_ms = self.timer().map_or(adopted_ms, |timer| timer.began_ms + timer.lasts_ms);
-        self.setting.1.map(|_| until_ms.saturating_sub(now_ms()))
+        Some(self.closing_ms()?.saturating_sub(now_ms()))
     }
 
     pub(super) fn is_open(&self) -> bool {
@@ -266,7 +273,10 @@ impl Side {
         };
         host.missed = self.keeper.peers().map(|peer| peer.region.clone()).filter(is_missed).collect();
         host.misses_peer = !host.missed.is_empty();
-        self.keeper.report(host, now_ms())
+        let mut report = self.keeper.report(host, now_ms());
+        report.lapse =
+            self.lapse_ms.map(|(began_ms, ended_ms)| Lapse::new(ended_ms - began_ms, now_ms() - ended_ms));
+        report
     }
 
     /// As [`Side::accept`], once enough keepers have given this answer to the request.
@@ -330,7 +340,11 @@ impl Side {
         if self.setting.0 != setting.0 || self.left_ms() == Some(0) {
             tracing::info!(service = self.service, was_open = self.is_open(), gate = ?setting.0, "the ports have changed");
         }
+        let closed_ms = self.closing_ms().filter(|closing_ms| *closing_ms <= now_ms());
         self.setting = setting;
+        if let Some(closed_ms) = closed_ms.filter(|_| self.is_open()) {
+            self.lapse_ms = Some((closed_ms, now_ms()));
+        }
         Ok(())
     }
 }

@@ -41,6 +41,13 @@ fn wait_for_health(cluster: &Cluster, health: &str) -> Value {
     })
 }
 
+fn wait_for_ended_outage(cluster: &Cluster) -> Value {
+    cluster.wait_for("the end of the outage", || {
+        Some(wait_for_health(cluster, "serving")["outages"][0].take())
+            .filter(|one| one["ended_at"].is_string())
+    })
+}
+
 #[test]
 fn an_outage_that_only_the_canary_sees_has_a_receipt_in_spite_of_a_new_leader() {
     let mut cluster = start_shop("");
@@ -50,10 +57,7 @@ fn an_outage_that_only_the_canary_sees_has_a_receipt_in_spite_of_a_new_leader() 
     let written = cluster.witness("lost").len();
     cluster.write("count-east", "\n");
 
-    let outage = cluster.wait_for("the end of the outage", || {
-        Some(wait_for_health(&cluster, "serving")["outages"][0].take())
-            .filter(|one| one["ended_at"].is_string())
-    });
+    let outage = wait_for_ended_outage(&cluster);
     let receipt = &outage["receipts"][0];
     assert_eq!(
         (&receipt["acknowledged"], &receipt["missing"]),
@@ -97,10 +101,7 @@ fn the_time_in_which_a_sender_was_frozen_is_in_no_receipt() {
     wait_for_health(&cluster, "down");
     std::fs::rename(cluster.path("away"), cluster.path("count-east")).expect("the server returns");
 
-    let outage = cluster.wait_for("the end of the outage", || {
-        Some(wait_for_health(&cluster, "serving")["outages"][0].take())
-            .filter(|one| one["ended_at"].is_string())
-    });
+    let outage = wait_for_ended_outage(&cluster);
     assert_eq!(outage["receipts"], json!([]), "{outage}");
 }
 

@@ -213,6 +213,47 @@ spec:
 }
 
 #[test]
+fn a_sender_of_the_canary_returns_a_drained_side_when_no_side_has_an_agent() {
+    let mut cluster = Cluster::start(&[("e1", "east"), ("w1", "west"), ("n1", "north")], SHORT_LEASES);
+    let (server, share) = (cluster.file("server"), cluster.file("share"));
+    for side in ["east", "west"] {
+        cluster.write(&format!("server-{side}"), "");
+        cluster.write(&format!("share-{side}"), "100\n");
+    }
+    let file = format!(
+        "apiVersion: baton/v1
+kind: Service
+metadata: {{name: web}}
+spec:
+  failover: automatic
+  sides: [{{region: east, agent: e1, host: east.test}}, {{region: west, agent: w1, host: west.test}}]
+  canary: {{from: [north], command: 'test -e {server}-$BATON_PARAM_REGION'}}
+  commands:
+    status: echo share=$(tail -n 1 {share}-$BATON_SIDE) > $BATON_OUTPUT
+    drain: echo 0 >> {share}-$BATON_SIDE
+    admit: echo $BATON_REGION $BATON_HOST >> {share}-admitted; echo $BATON_SHARE >> {share}-$BATON_SIDE
+"
+    );
+    let wait_for_share = |cluster: &Cluster, side: &str, percent: &str| {
+        cluster.wait_until(&format!("{percent} % in {side}"), || {
+            cluster.witness(&format!("share-{side}")).last().is_some_and(|last| last == percent)
+        });
+    };
+    cluster.register("service", "web", &file);
+    cluster.wait_until("both canaries", || show(&cluster)["canary"][1].is_object());
+    std::fs::remove_file(cluster.path("server-west")).expect("the server ends");
+    wait_for_share(&cluster, "west", "0");
+
+    cluster.kill_agent("e1");
+    cluster.kill_agent("w1");
+    std::fs::rename(cluster.path("server-east"), cluster.path("server-west")).expect("only west serves");
+
+    wait_for_share(&cluster, "west", "100");
+    wait_for_share(&cluster, "east", "0");
+    assert_eq!(cluster.witness("share-admitted")[0], "north west.test");
+}
+
+#[test]
 fn its_page_shows_an_outage_and_moves_and_pauses_it() {
     let Some(mut browser) = Chromium::open() else { return };
     let mut cluster = Cluster::start(&[("e1", "east"), ("w1", "west")], SHORT_LEASES);

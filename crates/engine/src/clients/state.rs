@@ -115,6 +115,13 @@ pub enum ClientNews {
     Ended(Vec<Receipt>),
     /// The canary of a service with handwritten plans needs a person, for this reason.
     Page(String),
+    /// An outage has begun and ended without a quorum, and only the primary's keeper has seen it.
+    Lapse {
+        /// When the lease ran out.
+        began_wall_ms: i64,
+        /// When the ports opened again.
+        ended: Stamp,
+    },
 }
 
 /// A run that has changed the service.
@@ -182,7 +189,7 @@ impl Clients {
     }
 
     /// The earliest beginning of the outage after these.
-    fn floor_wall_ms(&self) -> i64 {
+    pub fn floor_wall_ms(&self) -> i64 {
         self.outages.back().and_then(|last| last.ended).map_or(self.since_wall_ms, |ended| ended.wall_ms)
     }
 

@@ -52,10 +52,7 @@ pub struct Gap {
 impl Trace {
     /// The time that lies so far back.
     pub fn stamp(&self, ago_ms: u64) -> Stamp {
-        Stamp {
-            time_ms: self.at.time_ms.saturating_sub(ago_ms),
-            wall_ms: self.at.wall_ms.saturating_sub_unsigned(ago_ms),
-        }
+        self.at.earlier_by(ago_ms)
     }
 
     /// All gaps, oldest first. The last one is the time since the last success.

@@ -12,6 +12,13 @@ pub struct Stamp {
     pub wall_ms: i64,
 }
 
+impl Stamp {
+    /// The time that lies so far back.
+    pub fn earlier_by(self, ms: u64) -> Stamp {
+        Stamp { time_ms: self.time_ms.saturating_sub(ms), wall_ms: self.wall_ms.saturating_sub_unsigned(ms) }
+    }
+}
+
 /// A wall time for people: `2026-12-22 01:00 UTC`.
 pub fn utc(wall_ms: i64) -> String {
     const DAY_MS: i64 = 24 * 3_600_000;

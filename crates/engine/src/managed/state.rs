@@ -120,7 +120,7 @@ pub enum Standing {
 pub struct Task {
     /// Its plan.
     pub job: Job,
-    /// The writer when it was started. For `drain` and `admit`, the side whose agent runs them.
+    /// The writer when it was started. For `drain` and `admit`, the region of the runner.
     pub from: String,
     /// The side on which it works.
     pub side: String,
@@ -135,6 +135,8 @@ pub struct Task {
     pub(crate) copies: Vec<String>,
     /// The share that `drain` or `admit` gives its side.
     pub(crate) share: Option<u8>,
+    /// The agent that runs `drain` or `admit`.
+    pub(crate) runner: Option<String>,
 }
 
 impl Task {
@@ -149,6 +151,7 @@ impl Task {
             loss_ms: None,
             copies: Vec::new(),
             share: None,
+            runner: None,
         }
     }
 }

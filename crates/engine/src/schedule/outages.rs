@@ -13,8 +13,9 @@ impl Transition<'_> {
         if !self.rules.watches_clients() {
             return;
         }
-        let managed =
-            task.filter(|(_, task)| task.job == Job::Move || task.side == task.from).map(|(name, _)| name);
+        let managed = task
+            .filter(|(_, task)| matches!(task.job, Job::Move | Job::Admit) || task.side == task.from)
+            .map(|(name, _)| name);
         let names = changed_services(self.run, self.plans).into_iter().map(str::to_owned).chain(managed);
         let began_wall_ms = self.run.started.stamp.wall_ms;
         for name in Vec::from_iter(names) {

@@ -4,9 +4,10 @@ use std::cmp::Reverse;
 
 use baton_lease::{Lease, MARGIN_MS, Progress};
 use baton_plan::duration::format;
-use baton_plan::managed::{Job, Managed, ManagedSide};
+use baton_plan::managed::{Job, Managed};
 
 use crate::agents::state::Agent;
+use crate::clients::Clients;
 use crate::log::{Moment, MoveCause, Stamp};
 use crate::managed::{Acceptance, ManagedState, Role, Standing, Status, Task};
 use crate::services::leases::unprotected_address;
@@ -30,6 +31,7 @@ pub struct ManagedService<'a> {
     pub lease: Option<&'a Lease>,
     /// The time.
     pub now: Stamp,
+    clients: &'a Clients,
     regions: Regions<'a>,
 }
 
@@ -85,13 +87,14 @@ impl Task {
 impl<'a> Records<'a> {
     pub(crate) fn managed(&self, name: &str) -> Option<ManagedService<'a>> {
         let (service, record) = self.find(name)?;
-        let (file, lease, record) = (service.managed.as_deref()?, record.lease(), record.managed()?);
+        let (file, lease, clients) = (service.managed.as_deref()?, record.lease(), record.clients());
         Some(ManagedService {
             name: &service.about.name,
             file,
-            record,
+            record: record.managed()?,
             lease,
             now: self.now,
+            clients,
             regions: self.regions.clone(),
         })
     }
@@ -217,8 +220,15 @@ impl<'a> ManagedService<'a> {
 
     /// Whether the agent of a side takes steps.
     pub fn has_agent(&self, region: &str) -> bool {
-        self.agent(region).is_some_and(|agent| agent.live && !agent.is_drained())
-            && !self.is_declared_lost(region)
+        self.agent(region).is_some_and(|agent| self.is_able(agent))
+    }
+
+    pub(crate) fn takes_steps(&self, agent: &str) -> bool {
+        self.regions.agents.by_name.get(agent).is_some_and(|agent| self.is_able(agent))
+    }
+
+    fn is_able(&self, agent: &Agent) -> bool {
+        agent.live && !agent.is_drained() && !self.is_declared_lost(&agent.join.region)
     }
 
     /// Whether the host of a side is on, and its keeper is not heard.
@@ -226,21 +236,31 @@ impl<'a> ManagedService<'a> {
         self.has_agent(region) && !self.has_keeper(region)
     }
 
-    /// The side whose agent answers `status` for a side.
-    pub fn asked_side(&self, region: &str) -> Option<&'a ManagedSide> {
-        match self.agent(region).is_some_and(|agent| agent.live) {
-            true => self.file.side(region),
-            false => self.runner(region).filter(|_| self.file.is_active_active()),
-        }
+    /// The agent that answers `status` for a side.
+    pub fn asked_agent(&self, region: &str) -> Option<&'a Agent> {
+        let own = self.agent(region).filter(|agent| agent.live);
+        own.or_else(|| self.file.is_active_active().then(|| self.runner(region))?)
     }
 
-    /// The side whose agent changes the share of a side. A sick side may have died, and so may the one whose share changes.
-    pub fn runner(&self, region: &str) -> Option<&'a ManagedSide> {
-        self.file.sides.iter().filter(|side| self.has_agent(&side.region)).max_by_key(|side| {
+    /// The agent that changes the share of a side. A sick side may have died, and so may the one whose share changes.
+    pub fn runner(&self, region: &str) -> Option<&'a Agent> {
+        let best = self.file.sides.iter().filter(|side| self.has_agent(&side.region)).max_by_key(|side| {
             let record = self.record.sides.get(&side.region);
             record.map(|own| {
                 (own.failure.is_none(), !own.share.is_sick, side.region != region, own.answered_ms)
             })
+        });
+        best.map_or_else(|| self.successful_sender(), |side| self.agent(&side.region))
+    }
+
+    /// An agent that the file does not name runs its commands only if it already sends its canary, and reaches a side.
+    fn successful_sender(&self) -> Option<&'a Agent> {
+        let mut successes = self.clients.results.iter().filter(|result| result.failure.is_none());
+        successes.find_map(|result| {
+            let mut agents = self.regions.agents.by_name.values();
+            agents
+                .find(|agent| agent.live && agent.join.region == result.sender)
+                .filter(|agent| self.is_able(agent))
         })
     }
 
@@ -302,7 +322,7 @@ impl<'a> ManagedService<'a> {
     pub fn role(&self, region: &str) -> Option<Role> {
         let side = self.record.sides.get(region).filter(|side| side.is_current())?;
         if self.now.time_ms > side.answered_ms + self.file.interval_ms + OVERDUE_MS
-            || self.asked_side(region).is_none()
+            || self.asked_agent(region).is_none()
         {
             return None;
         }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use baton_engine::Command;
+use baton_engine::{Command, Stamp, State};
 use baton_lease::{Leader, Permit, Report, Status};
 use futures::future::join_all;
 use tokio::sync::Notify;
@@ -89,6 +89,16 @@ fn changes(term: &LeaderTerm) -> Vec<Command> {
                 closed_for_ms,
             })
         });
-        changes.collect()
+        let changes = Vec::from_iter(changes);
+        let lapses = leaders.iter().filter_map(|(name, leader)| lapse(state, name, leader, term.clock.now()));
+        changes.into_iter().chain(lapses).collect()
     })
+}
+
+fn lapse(state: &State, name: &str, leader: &Leader, now: Stamp) -> Option<Command> {
+    let lapse =
+        leader.lapse(state.trusted_lease(name)?, now.time_ms).filter(|_| state.rules().watches_clients())?;
+    let (news, revision) =
+        (baton_pilot::lapse_news(state, name, lapse, now)?, state.service(name)?.1.clients().revision);
+    Some(Command::RecordClients { service: name.to_owned(), revision, news })
 }

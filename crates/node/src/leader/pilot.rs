@@ -54,17 +54,19 @@ pub(super) async fn follow(term: &Arc<LeaderTerm>) {
         for name in &names {
             let (sides, orders) = term.cluster.read(|state| {
                 let sides = baton_pilot::due_sides(state, name, now).into_iter().filter_map(|region| {
-                    Some((region.to_owned(), state.managed(name, now)?.asked_side(region)?.agent.clone()))
+                    let agent = state.managed(name, now)?.asked_agent(region)?;
+                    Some((region.to_owned(), agent.join.instance.agent.clone()))
                 });
                 let orders = baton_pilot::decide(state, name, now).map(|decision| decision.orders);
                 (Vec::from_iter(sides), orders.zip(state.service(name).map(|(_, record)| record.generation)))
             });
             for (region, agent) in sides {
-                let subject = Subject::Status { service: name.clone(), region: region.clone(), agent };
+                let subject =
+                    Subject::Status { service: name.clone(), region: region.clone(), agent: agent.clone() };
                 let (term, name) = (Arc::clone(term), name.clone());
                 if busy.insert(subject.clone()) {
                     tasks.spawn(async move {
-                        if record_status(&term, &name, region).await.is_none() {
+                        if record_status(&term, &name, region, &agent).await.is_none() {
                             sleep(RETRY_INTERVAL).await;
                         }
                         subject
@@ -121,10 +123,10 @@ async fn steer(term: &LeaderTerm, service: &str, generation: u64, orders: Vec<Or
 }
 
 /// `None` if the agent has not answered. The pilot notices that by the age of the last answer.
-async fn record_status(term: &LeaderTerm, service: &str, region: String) -> Option<()> {
+async fn record_status(term: &LeaderTerm, service: &str, region: String, agent: &str) -> Option<()> {
     let asked = term.clock.now();
-    let (agent, query, read) = term.cluster.read(|state| status_query(state, service, &region, asked))?;
-    let answer = term.questions.query(Lane::Service, &agent, &query).await.ok()?;
+    let (query, read) = term.cluster.read(|state| status_query(state, service, &region, agent, asked))?;
+    let answer = term.questions.query(Lane::Service, agent, &query).await.ok()?;
     let answer = match answer.exit_code {
         _ if answer.succeeded => read(&answer.outputs),
         Some(code) => Err(format!("it exited with code {code}: {}", answer.message)),
@@ -134,7 +136,7 @@ async fn record_status(term: &LeaderTerm, service: &str, region: String) -> Opti
     term.proposer.propose(command).await.ok().map(drop)
 }
 
-fn status_query(state: &State, name: &str, region: &str, now: Stamp) -> Option<(String, Query, Reader)> {
+fn status_query(state: &State, name: &str, region: &str, agent: &str, now: Stamp) -> Option<(Query, Reader)> {
     let service = state.managed(name, now)?;
     let (side, status) = (service.file.side(region)?, &service.file.status);
     let params = service.file.values(side, service.writer());
@@ -146,6 +148,5 @@ fn status_query(state: &State, name: &str, region: &str, now: Stamp) -> Option<(
         file if file.has_data() => |outputs| Status::parse(outputs, true),
         _ => |outputs| Status::parse(outputs, false),
     };
-    let asked = service.asked_side(region)?;
-    Some((asked.agent.clone(), query.ok()?.with_params(params).with_region(&asked.region), read))
+    Some((query.ok()?.with_params(params).with_region(&state.agents.by_name.get(agent)?.join.region), read))
 }

@@ -174,9 +174,11 @@ fn commands(side: Side<'_>) -> Option<Finding> {
     {
         Some(finding(keeps_failing(facts, job, region), why, show(facts)))
     } else if !service.has_agent(region) {
-        let is_blind = service.runner(region).is_none()
-            && facts.now_ms
-                >= facts.side(region).answered_ms.max(facts.side(region).changed_ms) + PATIENCE_MS;
+        let own = facts.side(region);
+        let heard_ms =
+            own.failure.as_ref().map_or(own.answered_ms.max(own.changed_ms), |(_, since_ms)| *since_ms);
+        let is_blind = !facts.regions().any(|region| service.has_agent(region))
+            && facts.now_ms >= heard_ms + PATIENCE_MS;
         Some(finding(
             is_blind,
             service.describe(region, Obstacle::NoAgent),

@@ -57,6 +57,10 @@ impl Cluster {
         self.stop_server(id);
         self.server(id).add(&[option, &address]);
         self.start_server(id);
+        self.wait_for_port(address)
+    }
+
+    fn wait_for_port(&self, address: String) -> String {
         self.wait_until("the new port to open", || TcpStream::connect(&address).is_ok());
         address
     }
@@ -77,8 +81,7 @@ impl Cluster {
     pub(crate) fn observe_agent(&mut self, name: &str) -> String {
         let address = free_addresses(&self.host, 1).remove(0);
         self.restart_agent(name, &["--observe", &address]);
-        self.wait_until("the new port to open", || TcpStream::connect(&address).is_ok());
-        address
+        self.wait_for_port(address)
     }
 
     /// `kill -9` of a coordinator.

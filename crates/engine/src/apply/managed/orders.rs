@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use baton_lease::Lease;
 use baton_plan::automation::{Kind, NotificationEvent};
-use baton_plan::managed::{COMMITS, COPIES, DISCARD, FROM, Job, SHARE, TO};
+use baton_plan::managed::{COMMITS, COPIES, DISCARD, FROM, Job, RUNNER, SHARE, TO};
 use baton_plan::service::ServiceDefault;
 
 use crate::apply::start::Start;
@@ -190,6 +190,7 @@ impl State {
         let mut params = BTreeMap::from([(FROM, task.from.as_str()), (TO, task.side.as_str())]);
         let (copies, share) = (task.copies.join(","), task.share.map(|percent| percent.to_string()));
         params.extend(share.as_deref().map(|share| (SHARE, share)));
+        params.extend(task.runner.as_deref().map(|agent| (RUNNER, agent)));
         match task.job {
             Job::Follow => params.extend([(
                 DISCARD,

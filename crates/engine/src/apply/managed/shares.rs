@@ -3,6 +3,7 @@
 use baton_plan::managed::Job;
 use baton_plan::params::is_in_site;
 
+use crate::agents::state::Agent;
 use crate::log::{Mode, Moment, MoveRequest, MoveResult, Rejection, Request, SYSTEM_OPERATOR, ServiceMove};
 use crate::managed::{FULL_SHARE, Task};
 use crate::services::managed::ManagedService;
@@ -29,7 +30,8 @@ impl State {
         let task = Task {
             is_automatic: request.is_none(),
             share: Some(percent),
-            ..Task::new(job, runner, region, now_ms)
+            runner: Some(runner.join.instance.agent.clone()),
+            ..Task::new(job, &runner.join.region, region, now_ms)
         };
         let earlier =
             service.record.tasks.iter().filter(|(id, task)| task.side == region && self.goes_on(id));
@@ -83,13 +85,13 @@ pub(crate) fn select_shares(
     Ok(moves)
 }
 
-/// The side whose agent would make the change, or why it is refused. `site` has the regions that leave together.
+/// The agent that would make the change, or why it is refused. `site` has the regions that leave together.
 fn check_share<'a>(
     service: &ManagedService<'a>,
     region: &str,
     percent: u8,
     site: &str,
-) -> Result<&'a str, String> {
+) -> Result<&'a Agent, String> {
     let (name, is_left) = (service.name, |other: &str| other == region || is_in_site(site, other));
     if percent == 0 && !service.keeps_traffic(is_left) {
         let mut drained = service
@@ -106,8 +108,7 @@ fn check_share<'a>(
             ),
         });
     }
-    let runner = service
+    Ok(service
         .runner(region)
-        .ok_or("none of its sides has an agent that takes steps; see `baton agent list`")?;
-    Ok(&runner.region)
+        .ok_or("none of its sides has an agent that takes steps; see `baton agent list`")?)
 }

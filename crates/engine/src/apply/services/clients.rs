@@ -21,20 +21,27 @@ impl State {
             return Err(Rejection::NotCurrent(format!("the canary of {name} has changed")));
         }
         let (now, term, retention) = (at.stamp, self.leader.term, self.retention);
+        let sides = self.service(name).into_iter().flat_map(|(_, record)| record.wanted_sides());
+        let sides = Vec::from_iter(sides.map(str::to_owned));
         match news {
             ClientNews::Results(results) => {
                 self.services.change_clients(name, |clients| clients.note_results(results, now, term));
             }
             ClientNews::Began { last_wall_ms, cause } => {
                 let began_ms = last_wall_ms.or_else(|| self.last_served_wall_ms(name)).unwrap_or(now.wall_ms);
-                let sides = self.service(name).into_iter().flat_map(|(_, record)| record.wanted_sides());
-                let sides = sides.map(str::to_owned).collect();
                 self.services
                     .change_clients(name, |clients| clients.begin_outage(began_ms, sides, cause, now));
             }
             ClientNews::Ended(receipts) => {
                 self.services.change_clients(name, |clients| clients.end_outage(receipts, now, retention));
             }
+            ClientNews::Lapse { began_wall_ms, ended } => self.services.change_clients(name, |clients| {
+                if clients.open_outage().is_none() {
+                    let cause = "its lease ran out while the coordinators could record nothing";
+                    clients.begin_outage(*began_wall_ms, sides, cause, now);
+                    clients.end_outage(&[], *ended, retention);
+                }
+            }),
             ClientNews::Page(reason) => {
                 self.services.change_clients(name, Clients::note_page);
                 let message =
@@ -54,8 +61,7 @@ impl State {
         }
         let sides = record.wanted_sides().into_iter();
         let served_ms = sides.filter_map(|region| self.records().last_served_ms(name, region)).max();
-        let wall_ms =
-            |ms: u64| self.stamp.wall_ms.saturating_sub_unsigned(self.stamp.time_ms.saturating_sub(ms));
+        let wall_ms = |ms: u64| self.stamp.earlier_by(self.stamp.time_ms.saturating_sub(ms)).wall_ms;
         served_ms.map(wall_ms).or_else(|| self.outage_wall_ms(name))
     }
 

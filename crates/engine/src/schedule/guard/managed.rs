@@ -89,8 +89,10 @@ impl Judge<'_> {
         let (service, Task { job, from, side, .. }) = (&self.service, self.task);
         if verb == Verb::Verify {
             return Err(self.verify());
-        } else if self.task.share.is_some() {
-            return self.require_idle(from);
+        } else if let Some(agent) = &self.task.runner {
+            return require(service.takes_steps(agent), || {
+                refuse(format!("{from} has no agent {agent} that takes steps"))
+            });
         }
         require(service.writer() == Some(from), || {
             refuse(format!("{from} is no longer known to be the primary"))

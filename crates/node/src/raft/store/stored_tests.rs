@@ -651,6 +651,7 @@ fn watch_clients(writer: &mut Writer) {
         ClientNews::Results(result(None)),
         ClientNews::Began { last_wall_ms: Some(at.wall_ms), cause: "east is silent".into() },
         ClientNews::Ended(vec![receipt]),
+        ClientNews::Lapse { began_wall_ms: at.wall_ms, ended: at },
         ClientNews::Results(result(Some(failure))),
         ClientNews::Began { last_wall_ms: None, cause: "its canary fails".into() },
         ClientNews::Page("its canary fails".into()),

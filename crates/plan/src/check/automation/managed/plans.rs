@@ -109,7 +109,9 @@ impl Generator<'_> {
                 let value = side.values.get(name).unwrap_or(&side.agent).clone();
                 with_default(&format!("{name}-in-{}", side.region), ParamKind::String, value)
             }));
-            params.extend([FROM, TO].map(|end| {
+            // The agent that changes a share may be in a region without a side.
+            let lacks_from = matches!(job, Job::Drain | Job::Admit) && name != "agent";
+            params.extend([FROM, TO].into_iter().skip(lacks_from.into()).map(|end| {
                 with_default(
                     &format!("{name}-of-{end}"),
                     ParamKind::String,
@@ -210,10 +212,10 @@ impl Generator<'_> {
     }
 
     fn bindings(&self, template: &StepTemplate, verb: Verb, place: &str) -> Vec<Binding> {
-        let (primary, standby) = if matches!(verb, Verb::Promote | Verb::Route | Verb::Synchronize) {
-            (TO, FROM)
-        } else {
-            (FROM, TO)
+        let (primary, standby) = match verb {
+            Verb::Promote | Verb::Route | Verb::Synchronize => (TO, FROM),
+            Verb::Drain | Verb::Admit => (TO, TO),
+            _ => (FROM, TO),
         };
         let bind = |Param { name, kind, .. }: &Param| {
             let value = match name.split_once('-') {
