@@ -12,6 +12,7 @@
 
 mod host;
 pub(crate) mod journal;
+mod lapses;
 mod listeners;
 mod observe;
 mod peer;

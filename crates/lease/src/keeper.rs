@@ -77,7 +77,7 @@ impl Keeper {
             quiet_ms: now_ms.saturating_sub(self.promised_ms),
             holder_answers: self.holder_answers,
             addressee: None,
-            lapse: None,
+            lapses: Vec::new(),
         }
     }
 

@@ -121,11 +121,16 @@ impl Leader {
         self.reports.get(region).map(|(at_ms, _)| *at_ms)
     }
 
-    /// The holder's last lapse, once keepers and agents have had the time to find this leader.
-    pub fn lapse(&self, lease: &Lease, now_ms: u64) -> Option<Lapse> {
-        let (age_ms, report) = self.heard(&lease.regions()[lease.permit()?.holder], now_ms)?;
-        let lapse = report.lapse.filter(|_| now_ms >= self.began_ms + HEARD_TIMEOUT_MS)?;
-        Some(Lapse { ago_ms: lapse.ago_ms.saturating_add(age_ms), ..lapse })
+    /// The lapses of all sides, once keepers and agents have had the time to find this leader.
+    pub fn lapses(&self, now_ms: u64) -> impl Iterator<Item = Lapse> {
+        let reports = self.reports.values().filter(move |_| now_ms >= self.began_ms + HEARD_TIMEOUT_MS);
+        reports.flat_map(move |(at_ms, report)| {
+            let age_ms = now_ms.saturating_sub(*at_ms);
+            report
+                .lapses
+                .iter()
+                .map(move |lapse| Lapse { ago_ms: lapse.ago_ms.saturating_add(age_ms), ..*lapse })
+        })
     }
 
     /// The present facts, and for how long the holder's timer has been over. `can_take_over` judges all of a side but its keeper.

@@ -126,9 +126,9 @@ pub struct Report {
     /// The region of the keeper that is asked. Two addresses may lead to one keeper, which must not count twice.
     #[serde(default)]
     pub addressee: Option<String>,
-    /// The last lapse of its side. No leader has seen one that began and ended without a quorum.
+    /// The recent lapses of its side. No leader has seen one that began and ended without a quorum.
     #[serde(default)]
-    pub lapse: Option<Lapse>,
+    pub lapses: Vec<Lapse>,
 }
 
 /// A time in which the holder's ports were closed only because nobody renewed its permit.

@@ -115,13 +115,12 @@ pub fn client_news(
 
 /// The outage of a lapse that the log lacks. The senders get the time to report it first, because they add receipts.
 pub fn lapse_news(state: &State, name: &str, lapse: Lapse, now: Stamp) -> Option<ClientNews> {
-    let (clients, ended) = (state.service(name)?.1.clients(), now.earlier_by(lapse.ago_ms));
-    // A wall clock that jumps must not turn a recorded lapse into a new one.
-    let known_ms = clients.outages.back().map_or(Some(0), |last| Some(last.ended?.time_ms))?;
-    let is_news = ended.time_ms >= known_ms.max(state.retention.deleted_until_ms) + MIN_UNSEEN_GAP_MS
-        && ended.wall_ms > clients.floor_wall_ms();
-    (is_news && lapse.lasted_ms >= MIN_UNSEEN_GAP_MS && lapse.ago_ms >= 2 * REPORT_DELAY_MS)
-        .then(|| ClientNews::Lapse { began_wall_ms: ended.earlier_by(lapse.lasted_ms).wall_ms, ended })
+    let ended = now.earlier_by(lapse.ago_ms);
+    let began_wall_ms = ended.earlier_by(lapse.lasted_ms).wall_ms;
+    let is_news = lapse.lasted_ms >= MIN_UNSEEN_GAP_MS
+        && lapse.ago_ms >= 2 * REPORT_DELAY_MS
+        && state.service(name)?.1.clients().lacks_outage(began_wall_ms, ended, state.retention);
+    is_news.then_some(ClientNews::Lapse { began_wall_ms, ended })
 }
 
 /// The last success before a failure. The failure may have just ended, because the log follows the reports with a delay.

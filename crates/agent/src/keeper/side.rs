@@ -8,12 +8,13 @@ use std::path::Path;
 use std::sync::Arc;
 
 use baton_lease::{
-    Answers, Coverage, Fault, Gate, Grant, HEARD_TIMEOUT_MS, Keeper, KeeperId, Lapse, Permit,
-    RENEW_INTERVAL_MS, Report, Status,
+    Answers, Coverage, Fault, Gate, Grant, HEARD_TIMEOUT_MS, Keeper, KeeperId, Permit, RENEW_INTERVAL_MS,
+    Report, Status,
 };
 use baton_storage::log::random_id;
 
 use super::journal::{Files, Journal};
+use super::lapses::Lapses;
 use super::table::{SLOTS, Setting, TIMERS, Table};
 use super::{Config, explain_kernel_error, now_ms};
 use crate::os::connections::Connection;
@@ -53,8 +54,7 @@ pub(super) struct Side {
     answered_ms: [Option<u64>; 2],
     /// When the keeper of each other region last answered.
     peers_ms: BTreeMap<String, u64>,
-    /// The beginning and the end of the last lapse.
-    lapse_ms: Option<(u64, u64)>,
+    lapses: Lapses,
 }
 
 impl Side {
@@ -118,7 +118,7 @@ impl Side {
             started_ms: now_ms(),
             answered_ms: [None; 2],
             peers_ms: BTreeMap::new(),
-            lapse_ms: None,
+            lapses: Lapses::default(),
         })
     }
 
@@ -274,8 +274,7 @@ impl Side {
         host.missed = self.keeper.peers().map(|peer| peer.region.clone()).filter(is_missed).collect();
         host.misses_peer = !host.missed.is_empty();
         let mut report = self.keeper.report(host, now_ms());
-        report.lapse =
-            self.lapse_ms.map(|(began_ms, ended_ms)| Lapse::new(ended_ms - began_ms, now_ms() - ended_ms));
+        report.lapses = self.lapses.report(now_ms());
         report
     }
 
@@ -302,6 +301,9 @@ impl Side {
         let facts = |side: &Side| (side.keeper.clone(), side.is_open(), side.hears(source));
         let before = facts(self);
         self.answered_ms[source as usize] = Some(now_ms());
+        if matches!(source, Source::Leader) {
+            self.lapses.note_leader();
+        }
         // A later request may have restarted the slot.
         let timer = timer.filter(|timer| self.timers[usize::from(timer.slot)] == Some(*timer));
         let is_new = self.keeper.permit() != Some(&permit);
@@ -343,7 +345,7 @@ impl Side {
         let closed_ms = self.closing_ms().filter(|closing_ms| *closing_ms <= now_ms());
         self.setting = setting;
         if let Some(closed_ms) = closed_ms.filter(|_| self.is_open()) {
-            self.lapse_ms = Some((closed_ms, now_ms()));
+            self.lapses.note(closed_ms, now_ms());
         }
         Ok(())
     }

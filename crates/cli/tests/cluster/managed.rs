@@ -251,6 +251,11 @@ spec:
     wait_for_share(&cluster, "west", "100");
     wait_for_share(&cluster, "east", "0");
     assert_eq!(cluster.witness("share-admitted")[0], "north west.test");
+
+    std::fs::remove_file(cluster.path("server-west")).expect("no side serves");
+    cluster.wait_until("an outage", || show(&cluster)["health"] == "down");
+    cluster.baton(&["service", "move", "web", "--to", "east"]).success();
+    wait_for_share(&cluster, "east", "100");
 }
 
 #[test]

@@ -134,6 +134,20 @@ pub(crate) struct EndedRun {
 }
 
 impl Outage {
+    fn new(began_wall_ms: i64, found_ms: u64, sides: Vec<String>, cause: &str) -> Outage {
+        let (ended, runs, announced_ms, receipts) = Default::default();
+        Outage {
+            began_wall_ms,
+            found_ms,
+            ended,
+            sides,
+            cause: cause.to_owned(),
+            runs,
+            announced_ms,
+            receipts,
+        }
+    }
+
     /// Whether it has a moment in common with the time between these wall times.
     pub fn overlaps(&self, from_ms: i64, until_ms: i64) -> bool {
         self.began_wall_ms <= until_ms && self.ended.is_none_or(|ended| from_ms <= ended.wall_ms)
@@ -144,6 +158,13 @@ impl Clients {
     /// The outage that has not ended.
     pub fn open_outage(&self) -> Option<&Outage> {
         self.outages.back().filter(|outage| outage.ended.is_none())
+    }
+
+    /// Whether the record covers this time, and has no outage in it.
+    pub fn lacks_outage(&self, began_wall_ms: i64, ended: Stamp, retention: Retention) -> bool {
+        began_wall_ms >= self.since_wall_ms
+            && ended.time_ms >= retention.deleted_until_ms
+            && !self.outages.iter().any(|outage| outage.overlaps(began_wall_ms, ended.wall_ms))
     }
 
     /// Whether the canary keeps failing and returning, without any run.
@@ -189,7 +210,7 @@ impl Clients {
     }
 
     /// The earliest beginning of the outage after these.
-    pub fn floor_wall_ms(&self) -> i64 {
+    fn floor_wall_ms(&self) -> i64 {
         self.outages.back().and_then(|last| last.ended).map_or(self.since_wall_ms, |ended| ended.wall_ms)
     }
 
@@ -197,16 +218,8 @@ impl Clients {
         if self.open_outage().is_some() {
             return;
         }
-        self.outages.push_back(Outage {
-            began_wall_ms: began_wall_ms.min(now.wall_ms).max(self.floor_wall_ms()),
-            found_ms: now.time_ms,
-            ended: None,
-            sides,
-            cause: cause.to_owned(),
-            runs: Vec::new(),
-            announced_ms: None,
-            receipts: Vec::new(),
-        });
+        let began_wall_ms = began_wall_ms.min(now.wall_ms).max(self.floor_wall_ms());
+        self.outages.push_back(Outage::new(began_wall_ms, now.time_ms, sides, cause));
         self.attach_runs();
     }
 
@@ -219,11 +232,34 @@ impl Clients {
         outage.began_wall_ms =
             last_ms.unwrap_or(outage.began_wall_ms).max(self.floor_wall_ms()).min(ended.wall_ms);
         self.outages.push_back(Outage { ended: Some(ended), receipts: receipts.to_vec(), ..outage });
+        self.forget_old_outages(retention);
+    }
+
+    /// Later outages may have been recorded first.
+    pub(crate) fn insert_lapse(
+        &mut self,
+        began_wall_ms: i64,
+        ended: Stamp,
+        sides: Vec<String>,
+        retention: Retention,
+    ) {
+        if self.lacks_outage(began_wall_ms, ended, retention) {
+            let cause = "its lease ran out while the coordinators could record nothing";
+            let outage =
+                Outage { ended: Some(ended), ..Outage::new(began_wall_ms, ended.time_ms, sides, cause) };
+            let place = self.outages.partition_point(|other| other.began_wall_ms < began_wall_ms);
+            self.outages.insert(place, outage);
+            self.forget_old_outages(retention);
+        }
+    }
+
+    fn forget_old_outages(&mut self, retention: Retention) {
         self.outages
             .retain(|outage| outage.ended.is_none_or(|ended| ended.time_ms >= retention.deleted_until_ms));
-        if self.outages.len() > MAX_OUTAGES {
-            self.since_wall_ms =
-                self.outages.pop_front().and_then(|oldest| oldest.ended).unwrap_or(now).wall_ms;
+        if self.outages.len() > MAX_OUTAGES
+            && let Some(ended) = self.outages.pop_front().and_then(|oldest| oldest.ended)
+        {
+            self.since_wall_ms = ended.wall_ms;
         }
     }
 
@@ -299,6 +335,16 @@ mod tests {
         let clients =
             with_outages((1..=101).map(|number| (number * 10, number * 10 + 1)), Retention::default());
         assert_eq!(clients.downtime(at(2000).wall_ms), (11_000, 100_000));
+    }
+
+    #[test]
+    fn a_lapse_takes_its_place_among_the_outages_unless_one_of_them_has_seen_it() {
+        let mut clients = with_outages([(10, 20), (90, 110)], Retention::default());
+        for (began, ended) in [(40, 50), (41, 51), (85, 95), (0, 5)] {
+            clients.insert_lapse(at(began).wall_ms, at(ended), Vec::new(), Retention::default());
+        }
+        let beginnings = Vec::from_iter(clients.outages.iter().map(|outage| outage.began_wall_ms));
+        assert_eq!(beginnings, [10_000, 40_000, 90_000]);
     }
 
     #[test]

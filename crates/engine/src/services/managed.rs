@@ -253,13 +253,12 @@ impl<'a> ManagedService<'a> {
         best.map_or_else(|| self.successful_sender(), |side| self.agent(&side.region))
     }
 
-    /// An agent that the file does not name runs its commands only if it already sends its canary, and reaches a side.
+    /// An agent that the file does not name runs its commands only if its canary has reached a side from there.
     fn successful_sender(&self) -> Option<&'a Agent> {
-        let mut successes = self.clients.results.iter().filter(|result| result.failure.is_none());
-        successes.find_map(|result| {
+        self.clients.worked.keys().find_map(|sender| {
             let mut agents = self.regions.agents.by_name.values();
             agents
-                .find(|agent| agent.live && agent.join.region == result.sender)
+                .find(|agent| agent.live && agent.join.region == *sender)
                 .filter(|agent| self.is_able(agent))
         })
     }

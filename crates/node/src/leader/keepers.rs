@@ -96,9 +96,12 @@ fn changes(term: &LeaderTerm) -> Vec<Command> {
 }
 
 fn lapse(state: &State, name: &str, leader: &Leader, now: Stamp) -> Option<Command> {
-    let lapse =
-        leader.lapse(state.trusted_lease(name)?, now.time_ms).filter(|_| state.rules().watches_clients())?;
-    let (news, revision) =
-        (baton_pilot::lapse_news(state, name, lapse, now)?, state.service(name)?.1.clients().revision);
-    Some(Command::RecordClients { service: name.to_owned(), revision, news })
+    let news =
+        leader.lapses(now.time_ms).find_map(|lapse| baton_pilot::lapse_news(state, name, lapse, now))?;
+    let revision = state.service(name)?.1.clients().revision;
+    state.rules().watches_clients().then(|| Command::RecordClients {
+        service: name.to_owned(),
+        revision,
+        news,
+    })
 }

@@ -26,6 +26,8 @@ pub(crate) fn serves(facts: &Facts<'_>) -> Option<bool> {
         _ => match side.traffic {
             Some(traffic) => Some(side.role == Some(Role::Primary) && has_share(traffic)),
             None if side.share.is_in() == Some(false) => Some(false),
+            // The canary passes no balancer, so it cannot show that an `admit` has worked.
+            None if side.last_traffic().is_some_and(|last| !has_share(last)) => None,
             None => facts.canary.succeeds_on(side.region).then_some(true),
         },
     };
@@ -114,8 +116,7 @@ fn share(side: Side<'_>) -> Option<Finding> {
                 String::new()
             };
             let why = symptom.map_or_else(|| share.symptom.clone(), |symptom| symptom.to_string());
-            let last = facts.side(region).status.as_ref().and_then(|last| last.traffic.as_deref());
-            let verb = if last.is_some_and(has_share) { "is draining" } else { "has drained" };
+            let verb = if side.last_traffic().is_some_and(has_share) { "is draining" } else { "has drained" };
             let text = format!(
                 "Baton {verb} {name} in {region}{often}: {why}. It returns after {probation} without a fault"
             );
@@ -129,7 +130,9 @@ fn share(side: Side<'_>) -> Option<Finding> {
             match side.has_relief() {
                 true => {
                     let asks = side.is_sick() && !facts.service.file.is_automatic;
-                    finding(asks || is_late, text, shift(side, "--from"))
+                    // Baton's own drain may only just have become possible.
+                    let is_settled = |other: &str| other == region || facts.age_ms(other) >= PATIENCE_MS;
+                    finding(asks || is_late && facts.regions().all(is_settled), text, shift(side, "--from"))
                 }
                 false => finding(
                     is_late,
@@ -179,9 +182,10 @@ fn commands(side: Side<'_>) -> Option<Finding> {
             own.failure.as_ref().map_or(own.answered_ms.max(own.changed_ms), |(_, since_ms)| *since_ms);
         let is_blind = !facts.regions().any(|region| service.has_agent(region))
             && facts.now_ms >= heard_ms + PATIENCE_MS;
+        let failure = own.failure.as_ref().map(|(why, _)| format!(", and `status` fails: {why}"));
         Some(finding(
             is_blind,
-            service.describe(region, Obstacle::NoAgent),
+            service.describe(region, Obstacle::NoAgent) + &failure.unwrap_or_default(),
             service.remedy(region, Obstacle::NoAgent),
         ))
     } else {
@@ -199,8 +203,9 @@ pub fn risks_of_draining(state: &State, name: &str, site: &str, now: Stamp) -> O
             && facts.service.has_agent(side.region)
             && (side.is_healthy() && facts.service.takes_traffic(side.region) || side.may_return())
     };
-    let alone = (!sides(&facts).any(is_left))
-        .then(|| Problem::new(format!("{name} has no healthy side outside {site}"), remedy(&facts)));
+    let alone = (!sides(&facts).any(is_left)).then(|| {
+        Problem::new(format!("{name} has no healthy side outside {site} that has an agent"), remedy(&facts))
+    });
     let paused = facts
         .service
         .record

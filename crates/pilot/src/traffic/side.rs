@@ -83,6 +83,11 @@ impl<'a> Side<'a> {
         }
     }
 
+    /// The last answer of the balancers, however old it is.
+    pub(super) fn last_traffic(self) -> Option<&'a Traffic> {
+        self.facts.side(self.region).status.as_ref()?.traffic.as_deref()
+    }
+
     /// For how long the verdict has been the same.
     pub(super) fn judged_for_ms(self) -> u64 {
         self.facts.now_ms.saturating_sub(self.share.judged_ms)

@@ -36,11 +36,7 @@ impl State {
                 self.services.change_clients(name, |clients| clients.end_outage(receipts, now, retention));
             }
             ClientNews::Lapse { began_wall_ms, ended } => self.services.change_clients(name, |clients| {
-                if clients.open_outage().is_none() {
-                    let cause = "its lease ran out while the coordinators could record nothing";
-                    clients.begin_outage(*began_wall_ms, sides, cause, now);
-                    clients.end_outage(&[], *ended, retention);
-                }
+                clients.insert_lapse(*began_wall_ms, *ended, sides, retention);
             }),
             ClientNews::Page(reason) => {
                 self.services.change_clients(name, Clients::note_page);
