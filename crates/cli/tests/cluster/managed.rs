@@ -212,9 +212,15 @@ spec:
     wait_until_west_is_asked_in(&cluster, "west");
 }
 
-#[test]
-fn a_sender_of_the_canary_returns_a_drained_side_when_no_side_has_an_agent() {
-    let mut cluster = Cluster::start(&[("e1", "east"), ("w1", "west"), ("n1", "north")], SHORT_LEASES);
+fn wait_for_share(cluster: &Cluster, side: &str, percent: &str) {
+    cluster.wait_until(&format!("{percent} % in {side}"), || {
+        cluster.witness(&format!("share-{side}")).last().is_some_and(|last| last == percent)
+    });
+}
+
+/// Baton drains west. Then the agents of both sides die, and only west serves.
+fn lose_both_agents(settings: &str) -> Cluster {
+    let mut cluster = Cluster::start(&[("e1", "east"), ("w1", "west"), ("n1", "north")], settings);
     let (server, share) = (cluster.file("server"), cluster.file("share"));
     for side in ["east", "west"] {
         cluster.write(&format!("server-{side}"), "");
@@ -227,27 +233,33 @@ metadata: {{name: web}}
 spec:
   failover: automatic
   sides: [{{region: east, agent: e1, host: east.test}}, {{region: west, agent: w1, host: west.test}}]
-  canary: {{from: [north], command: 'test -e {server}-$BATON_PARAM_REGION'}}
+  canary: {{command: 'test -e {server}-$BATON_PARAM_REGION'}}
   commands:
     status: echo share=$(tail -n 1 {share}-$BATON_SIDE) > $BATON_OUTPUT
     drain: echo 0 >> {share}-$BATON_SIDE
     admit: echo $BATON_REGION $BATON_HOST >> {share}-admitted; echo $BATON_SHARE >> {share}-$BATON_SIDE
 "
     );
-    let wait_for_share = |cluster: &Cluster, side: &str, percent: &str| {
-        cluster.wait_until(&format!("{percent} % in {side}"), || {
-            cluster.witness(&format!("share-{side}")).last().is_some_and(|last| last == percent)
-        });
-    };
     cluster.register("service", "web", &file);
-    cluster.wait_until("both canaries", || show(&cluster)["canary"][1].is_object());
+    cluster.wait_until("all canaries", || show(&cluster)["canary"][5].is_object());
     std::fs::remove_file(cluster.path("server-west")).expect("the server ends");
     wait_for_share(&cluster, "west", "0");
 
     cluster.kill_agent("e1");
     cluster.kill_agent("w1");
     std::fs::rename(cluster.path("server-east"), cluster.path("server-west")).expect("only west serves");
+    cluster
+}
 
+#[test]
+fn an_outage_does_not_wait_for_the_leases_of_agents_whose_canaries_are_silent() {
+    let cluster = lose_both_agents("lease_ms = 600000\n");
+    wait_for_share(&cluster, "west", "100");
+}
+
+#[test]
+fn a_sender_of_the_canary_returns_a_drained_side_when_no_side_has_an_agent() {
+    let cluster = lose_both_agents(SHORT_LEASES);
     wait_for_share(&cluster, "west", "100");
     wait_for_share(&cluster, "east", "0");
     assert_eq!(cluster.witness("share-admitted")[0], "north west.test");

@@ -14,6 +14,8 @@ const MAX_RUNS: usize = 8;
 /// So many outages that end by themselves in this time call a person.
 const RELAPSES: usize = 3;
 const RELAPSE_MS: u64 = 120_000;
+/// The times of a keeper's report and of the log can differ by this much.
+const SAME_MOMENT_MS: u64 = 1000;
 const AVAILABILITY_MS: u64 = 30 * DAY_MS;
 
 /// The results of a service's canary, and its outages.
@@ -148,6 +150,19 @@ impl Outage {
         }
     }
 
+    /// Whether Baton has found it only after a shorter lapse, and has guessed its times.
+    fn is_guess_of(&self, began_wall_ms: i64, ended: Stamp) -> bool {
+        let is_longer = |own: Stamp| {
+            own.wall_ms.saturating_sub(self.began_wall_ms)
+                > ended.wall_ms.saturating_sub(began_wall_ms).saturating_add_unsigned(SAME_MOMENT_MS)
+        };
+        self.overlaps(began_wall_ms, ended.wall_ms)
+            && self.ended.is_some_and(is_longer)
+            && self.found_ms + SAME_MOMENT_MS >= ended.time_ms
+            && self.receipts.is_empty()
+            && self.runs.is_empty()
+    }
+
     /// Whether it has a moment in common with the time between these wall times.
     pub fn overlaps(&self, from_ms: i64, until_ms: i64) -> bool {
         self.began_wall_ms <= until_ms && self.ended.is_none_or(|ended| from_ms <= ended.wall_ms)
@@ -160,11 +175,13 @@ impl Clients {
         self.outages.back().filter(|outage| outage.ended.is_none())
     }
 
-    /// Whether the record covers this time, and has no outage in it.
+    /// Whether the record covers this time, and has no outage in it, or only a guess.
     pub fn lacks_outage(&self, began_wall_ms: i64, ended: Stamp, retention: Retention) -> bool {
         began_wall_ms >= self.since_wall_ms
             && ended.time_ms >= retention.deleted_until_ms
-            && !self.outages.iter().any(|outage| outage.overlaps(began_wall_ms, ended.wall_ms))
+            && self.outages.iter().all(|outage| {
+                !outage.overlaps(began_wall_ms, ended.wall_ms) || outage.is_guess_of(began_wall_ms, ended)
+            })
     }
 
     /// Whether the canary keeps failing and returning, without any run.
@@ -247,6 +264,7 @@ impl Clients {
             let cause = "its lease ran out while the coordinators could record nothing";
             let outage =
                 Outage { ended: Some(ended), ..Outage::new(began_wall_ms, ended.time_ms, sides, cause) };
+            self.outages.retain(|other| !other.is_guess_of(began_wall_ms, ended));
             let place = self.outages.partition_point(|other| other.began_wall_ms < began_wall_ms);
             self.outages.insert(place, outage);
             self.forget_old_outages(retention);
@@ -345,6 +363,18 @@ mod tests {
         }
         let beginnings = Vec::from_iter(clients.outages.iter().map(|outage| outage.began_wall_ms));
         assert_eq!(beginnings, [10_000, 40_000, 90_000]);
+    }
+
+    #[test]
+    fn a_lapse_corrects_an_outage_that_was_found_only_at_its_end() {
+        for (found, downtime_ms) in [(48, 10_000), (43, 25_000)] {
+            let mut clients = with_outages([], Retention::default());
+            clients.begin_outage(at(36).wall_ms, Vec::new(), "", at(found));
+            clients.end_outage(&[], at(61), Retention::default());
+            clients.insert_lapse(at(38).wall_ms, at(48), Vec::new(), Retention::default());
+            assert_eq!(clients.downtime(at(100).wall_ms).1, downtime_ms);
+            assert!(!clients.lacks_outage(at(38).wall_ms, at(48), Retention::default()));
+        }
     }
 
     #[test]

@@ -3,13 +3,14 @@
 use std::cmp::Reverse;
 
 use baton_lease::{Lease, MARGIN_MS, Progress};
+use baton_plan::canary::Canary;
 use baton_plan::duration::format;
 use baton_plan::managed::{Job, Managed};
 
 use crate::agents::state::Agent;
 use crate::clients::Clients;
 use crate::log::{Moment, MoveCause, Stamp};
-use crate::managed::{Acceptance, ManagedState, Role, Standing, Status, Task};
+use crate::managed::{Acceptance, Health, ManagedState, Role, Standing, Status, Task};
 use crate::services::leases::unprotected_address;
 use crate::services::moves::MoveState;
 use crate::services::standing::{Records, Regions};
@@ -31,6 +32,7 @@ pub struct ManagedService<'a> {
     pub lease: Option<&'a Lease>,
     /// The time.
     pub now: Stamp,
+    canary: Option<&'a Canary>,
     clients: &'a Clients,
     regions: Regions<'a>,
 }
@@ -94,6 +96,7 @@ impl<'a> Records<'a> {
             record: record.managed()?,
             lease,
             now: self.now,
+            canary: service.canary.as_deref(),
             clients,
             regions: self.regions.clone(),
         })
@@ -239,28 +242,38 @@ impl<'a> ManagedService<'a> {
     /// The agent that answers `status` for a side.
     pub fn asked_agent(&self, region: &str) -> Option<&'a Agent> {
         let own = self.agent(region).filter(|agent| agent.live);
-        own.or_else(|| self.file.is_active_active().then(|| self.runner(region))?)
+        match self.file.is_active_active() {
+            true => own.filter(|_| !self.is_given_up(region)).or_else(|| self.runner(region)).or(own),
+            false => own,
+        }
     }
 
     /// The agent that changes the share of a side. A sick side may have died, and so may the one whose share changes.
     pub fn runner(&self, region: &str) -> Option<&'a Agent> {
-        let best = self.file.sides.iter().filter(|side| self.has_agent(&side.region)).max_by_key(|side| {
-            let record = self.record.sides.get(&side.region);
-            record.map(|own| {
-                (own.failure.is_none(), !own.share.is_sick, side.region != region, own.answered_ms)
-            })
+        let of_sides = self.file.sides.iter().filter_map(|side| self.agent(&side.region));
+        // An agent that the file does not name runs its commands only if its canary has reached a side.
+        let senders = self.clients.worked.keys().filter_map(|sender| {
+            self.regions.agents.by_name.values().find(|agent| agent.live && agent.join.region == *sender)
         });
-        best.map_or_else(|| self.successful_sender(), |side| self.agent(&side.region))
+        let agents = senders.map(|agent| (agent, false)).chain(of_sides.map(|agent| (agent, true)));
+        let best = agents.filter(|(agent, _)| self.is_able(agent)).max_by_key(|(agent, is_named)| {
+            let place = agent.join.region.as_str();
+            let record = self.record.sides.get(place);
+            let rank = record
+                .map(|own| (own.failure.is_none(), !own.share.is_sick, place != region, own.answered_ms));
+            (!self.is_given_up(place), *is_named, rank)
+        });
+        best.map(|(agent, _)| agent)
     }
 
-    /// An agent that the file does not name runs its commands only if its canary has reached a side from there.
-    fn successful_sender(&self) -> Option<&'a Agent> {
-        self.clients.worked.keys().find_map(|sender| {
-            let mut agents = self.regions.agents.by_name.values();
-            agents
-                .find(|agent| agent.live && agent.join.region == *sender)
-                .filter(|agent| self.is_able(agent))
-        })
+    /// Whether the service is down, and the canary of a region is no longer reported. Clients cannot wait for the end of that agent's lease.
+    fn is_given_up(&self, region: &str) -> bool {
+        self.record.health == Health::Down
+            && self
+                .canary
+                .is_some_and(|canary| canary.from.is_empty() || canary.from.iter().any(|own| own == region))
+            && self.clients.worked.contains_key(region)
+            && self.clients.results.iter().all(|result| result.sender != region)
     }
 
     /// The last answer of a side's `status`, also from before a change, unless the next one has failed or is overdue.
