@@ -9,5 +9,5 @@ mod state;
 mod trace;
 
 pub(crate) use state::EndedRun;
-pub use state::{CanaryFailure, CanaryResult, ClientNews, Clients, Outage, Receipt};
+pub use state::{CanaryFailure, CanaryResult, ClientNews, Clients, Outage, Receipt, SAME_MOMENT_MS};
 pub use trace::{Gap, Span, Trace};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use baton_engine::clients::{CanaryResult, ClientNews, Clients, Gap, Outage, Receipt, Trace};
+use baton_engine::clients::{CanaryResult, ClientNews, Clients, Gap, Outage, Receipt, SAME_MOMENT_MS, Trace};
 use baton_engine::managed::Health;
 use baton_engine::{Stamp, State};
 use baton_lease::Lapse;
@@ -12,8 +12,8 @@ use crate::health::Judged;
 
 /// A gap that no leader has seen counts as an outage from this length on.
 const MIN_UNSEEN_GAP_MS: u64 = 3000;
-/// The times of two reports can differ by this much. A gap that ends so soon after an outage has begun is that of the outage before.
-const SAME_MOMENT_MS: i64 = 1000;
+/// No sender reports a failure so soon after its last success.
+const UNNOTICED_MS: i64 = 2000;
 /// Agents find a new leader and report within this time.
 const REPORT_DELAY_MS: u64 = 3000;
 /// An outage goes on for this long without any sender.
@@ -68,12 +68,11 @@ pub fn client_news(
 ) -> Option<ClientNews> {
     let (clients, judged) = (state.service(name)?.1.clients(), Judged::of(state, name, now)?);
     let is_informed = is_complete || now.time_ms >= term_began_ms + REPORT_DELAY_MS;
-    let health = judged.health();
     if clients.open_outage().is_none() {
         if let Some(gap) = unseen_gap(clients, samples).filter(|_| is_informed) {
             let cause = "its canary failed while the coordinators could record nothing".to_owned();
             return Some(ClientNews::Began { last_wall_ms: Some(gap.from.wall_ms), cause });
-        } else if health == Health::Down {
+        } else if judged.health() == Health::Down {
             let successes = samples.iter().filter_map(|sample| last_success_wall_ms(&sample.trace));
             let last_wall_ms = successes.max().or_else(|| recorded_failure_wall_ms(clients, now));
             return Some(ClientNews::Began { last_wall_ms, cause: judged.cause() });
@@ -88,7 +87,8 @@ pub fn client_news(
     if is_inherited || !results.iter().map(essence).eq(clients.results.iter().map(essence)) {
         return Some(ClientNews::Results(results));
     }
-    if let Some(outage) = clients.open_outage().filter(|_| !matches!(health, Health::Down | Health::Unknown))
+    if let Some(outage) = clients.open_outage()
+        && !matches!(judged.health_for_clients(), Health::Down | Health::Unknown)
         && is_complete
         && !(samples.is_empty() && awaits_sender(state, name, outage, now))
     {
@@ -157,10 +157,13 @@ fn essence(result: &CanaryResult) -> impl PartialEq {
     )
 }
 
-/// A gap of all senders that began after the last record, and has ended.
+/// A gap of all senders that has ended, and of which the log says nothing.
 fn unseen_gap(clients: &Clients, samples: &[Sample]) -> Option<Gap> {
     let ended_ms = clients.outages.back().and_then(|outage| outage.ended).map_or(0, |ended| ended.wall_ms);
-    let known_ms = clients.recorded.0.wall_ms.max(ended_ms);
+    // A leader that loses its quorum loses its senders too. The record of that says nothing about the service.
+    let recorded_ms =
+        if clients.results.is_empty() { clients.answered_wall_ms } else { clients.recorded.0.wall_ms };
+    let known_ms = (recorded_ms - UNNOTICED_MS).max(ended_ms);
     let is_unseen =
         |gap: &Gap| gap.until.is_some() && gap.ms >= MIN_UNSEEN_GAP_MS && gap.from.wall_ms > known_ms;
     let working = samples.iter().filter(|sample| !sample.trace.spans.is_empty());
@@ -174,7 +177,8 @@ fn unseen_gap(clients: &Clients, samples: &[Sample]) -> Option<Gap> {
 
 fn receipt(Sample { sender, trace, .. }: &Sample, began_wall_ms: i64, repaired_ms: u64) -> Option<Receipt> {
     let is_within = |gap: &Gap| match gap.until {
-        Some(until) => until.wall_ms > began_wall_ms + SAME_MOMENT_MS,
+        // A gap that ends just as the outage begins is that of the outage before.
+        Some(until) => until.wall_ms > began_wall_ms.saturating_add_unsigned(SAME_MOMENT_MS),
         None => !trace.has_succeeded_since(repaired_ms),
     };
     let gaps = Vec::from_iter(trace.gaps().into_iter().filter(is_within));
@@ -220,6 +224,21 @@ mod tests {
             [&[17_000, 500][..], &[17_000, 5000], &[1500, 500]].map(began),
             [43_000, 55_000, 59_500].map(Some)
         );
+    }
+
+    #[test]
+    fn only_a_result_from_within_a_gap_shows_that_the_log_has_seen_it() {
+        let is_unseen = |answered_ms: i64, is_sender_lost: bool| {
+            let mut clients = Clients::default();
+            clients.answered_wall_ms = answered_ms;
+            clients.recorded.0.wall_ms = if is_sender_lost { 45_000 } else { answered_ms };
+            let success = CanaryResult { sender: "north".into(), side: "east".into(), failure: None };
+            clients.results.extend((!is_sender_lost).then_some(success));
+            unseen_gap(&clients, &[sample(&[25_000, 0])]).is_some()
+        };
+        for is_sender_lost in [false, true] {
+            assert_eq!([20_000, 35_900, 37_600].map(|ms| is_unseen(ms, is_sender_lost)), [true, true, false]);
+        }
     }
 
     #[test]

@@ -30,8 +30,15 @@ impl<'a> Judged<'a> {
 
     /// Its health, if it has no problem.
     pub(crate) fn health(&self) -> Health {
+        match self {
+            Judged::Managed(facts) if facts.service.record.pause.is_some() => Health::Paused,
+            _ => self.health_for_clients(),
+        }
+    }
+
+    /// The same, but a pause does not hide whether it serves.
+    pub(crate) fn health_for_clients(&self) -> Health {
         let serves = match self {
-            Judged::Managed(facts) if facts.service.record.pause.is_some() => return Health::Paused,
             Judged::Managed(facts) if facts.service.file.is_active_active() => traffic::serves(facts),
             Judged::Managed(facts) if facts.commits() == Some(Commits::Blocked) || facts.fails_clients() => {
                 Some(false)

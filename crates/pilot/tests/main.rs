@@ -370,6 +370,22 @@ fn an_outage_ends_only_with_a_success_after_the_last_repair() {
 }
 
 #[test]
+fn a_pause_does_not_end_an_outage() {
+    let mut world = World::new(Setting::Database, &ROWS);
+    let revision = world.state.service("shop").expect("a service").1.clients().revision;
+    let news = ClientNews::Began { last_wall_ms: None, cause: "a crash".into() };
+    assert!(world.propose(Command::RecordClients { service: "shop".into(), revision, news }));
+    let news = |world: &World| baton_pilot::client_news(&world.state, "shop", (&[], true), 0, world.now());
+    world.strike(Fault::Pause);
+    world.wait(10_000);
+    assert_eq!(news(&world), Some(ClientNews::Ended(Vec::new())));
+
+    world.strike(Fault::Crash(0));
+    world.wait(10_000);
+    assert_eq!(news(&world), None);
+}
+
+#[test]
 fn a_lapse_that_no_canary_reports_becomes_one_outage() {
     let mut world = World::new(Setting::Database, &ROWS);
     world.wait(60_000);

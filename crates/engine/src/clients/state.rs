@@ -14,8 +14,8 @@ const MAX_RUNS: usize = 8;
 /// So many outages that end by themselves in this time call a person.
 const RELAPSES: usize = 3;
 const RELAPSE_MS: u64 = 120_000;
-/// The times of a keeper's report and of the log can differ by this much.
-const SAME_MOMENT_MS: u64 = 1000;
+/// The times that two reports give for one event can differ by this much.
+pub const SAME_MOMENT_MS: u64 = 1000;
 const AVAILABILITY_MS: u64 = 30 * DAY_MS;
 
 /// The results of a service's canary, and its outages.
@@ -30,6 +30,8 @@ pub struct Clients {
     pub results: Vec<CanaryResult>,
     /// When the results were recorded, and in which term.
     pub recorded: (Stamp, u64),
+    /// When results with a success or a refusal were last recorded.
+    pub answered_wall_ms: i64,
     /// By sender: the side on which this canary has last succeeded.
     pub worked: BTreeMap<String, String>,
     /// People were called about the present failures.
@@ -219,6 +221,9 @@ impl Clients {
         let may_fail =
             |all: &[CanaryResult]| all.is_empty() || all.iter().any(|result| result.failure.is_some());
         self.is_paged &= may_fail(&self.results) && may_fail(results) || self.keeps_relapsing(now.time_ms);
+        if results.iter().any(|result| result.failure.as_ref().is_none_or(|failure| failure.is_refusal)) {
+            self.answered_wall_ms = now.wall_ms;
+        }
         (self.results, self.recorded) = (results.to_vec(), (now, term));
     }
 

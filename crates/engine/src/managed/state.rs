@@ -133,10 +133,8 @@ pub struct Task {
     pub(crate) loss_ms: Option<Option<u64>>,
     /// The copies for which `synchronize` lets commits wait.
     pub(crate) copies: Vec<String>,
-    /// The share that `drain` or `admit` gives its side.
-    pub(crate) share: Option<u8>,
-    /// The agent that runs `drain` or `admit`.
-    pub(crate) runner: Option<String>,
+    /// The share that `drain` or `admit` gives its side, and the agent that runs the command.
+    pub(crate) share: Option<(u8, String)>,
 }
 
 impl Task {
@@ -151,7 +149,6 @@ impl Task {
             loss_ms: None,
             copies: Vec::new(),
             share: None,
-            runner: None,
         }
     }
 }

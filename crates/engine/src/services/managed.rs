@@ -251,19 +251,21 @@ impl<'a> ManagedService<'a> {
     /// The agent that changes the share of a side. A sick side may have died, and so may the one whose share changes.
     pub fn runner(&self, region: &str) -> Option<&'a Agent> {
         let of_sides = self.file.sides.iter().filter_map(|side| self.agent(&side.region));
-        // An agent that the file does not name runs its commands only if its canary has reached a side.
-        let senders = self.clients.worked.keys().filter_map(|sender| {
-            self.regions.agents.by_name.values().find(|agent| agent.live && agent.join.region == *sender)
-        });
-        let agents = senders.map(|agent| (agent, false)).chain(of_sides.map(|agent| (agent, true)));
-        let best = agents.filter(|(agent, _)| self.is_able(agent)).max_by_key(|(agent, is_named)| {
+        let is_heard = |agent: &&Agent| !self.is_given_up(&agent.join.region);
+        let named = of_sides.filter(|agent| self.is_able(agent)).max_by_key(|agent| {
             let place = agent.join.region.as_str();
             let record = self.record.sides.get(place);
             let rank = record
                 .map(|own| (own.failure.is_none(), !own.share.is_sick, place != region, own.answered_ms));
-            (!self.is_given_up(place), *is_named, rank)
+            (is_heard(agent), rank)
         });
-        best.map(|(agent, _)| agent)
+        // An agent that the file does not name runs its commands only if its canary has reached a side.
+        let senders = self.clients.worked.keys();
+        let mut senders = senders
+            .filter_map(|sender| self.regions.agents.in_region(sender).find(|agent| agent.live))
+            .filter(|agent| self.is_able(agent));
+        let any_sender = senders.clone();
+        named.filter(is_heard).or_else(|| senders.rfind(is_heard)).or(named).or_else(|| any_sender.last())
     }
 
     /// Whether the service is down, and the canary of a region is no longer reported. Clients cannot wait for the end of that agent's lease.

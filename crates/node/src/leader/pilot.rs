@@ -108,9 +108,8 @@ async fn steer(term: &LeaderTerm, service: &str, generation: u64, orders: Vec<Or
     };
     match term.proposer.propose(command).await {
         Ok(_) => tracing::info!(service, ?orders, "steers a service"),
-        Err(ProposeError::Rejected(baton_engine::Rejection::NotCurrent(_)) | ProposeError::NotLeader) => {
-            return None;
-        }
+        Err(ProposeError::Rejected(baton_engine::Rejection::NotCurrent(_))) => return None,
+        Err(ProposeError::NotLeader) => {}
         Err(error) => tracing::warn!(service, ?orders, %error, "cannot steer a service"),
     }
     // An order that changes nothing yet, because it waits for a keeper, would otherwise be repeated at once.

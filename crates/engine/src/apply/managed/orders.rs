@@ -188,9 +188,10 @@ impl State {
         let record = self.service(name).and_then(|(_, record)| record.managed());
         let side = record.and_then(|record| record.sides.get(&task.side));
         let mut params = BTreeMap::from([(FROM, task.from.as_str()), (TO, task.side.as_str())]);
-        let (copies, share) = (task.copies.join(","), task.share.map(|percent| percent.to_string()));
-        params.extend(share.as_deref().map(|share| (SHARE, share)));
-        params.extend(task.runner.as_deref().map(|agent| (RUNNER, agent)));
+        let copies = task.copies.join(",");
+        let share = task.share.as_ref().map(|(percent, agent)| (percent.to_string(), agent.as_str()));
+        params
+            .extend(share.iter().flat_map(|(percent, agent)| [(SHARE, percent.as_str()), (RUNNER, *agent)]));
         match task.job {
             Job::Follow => params.extend([(
                 DISCARD,

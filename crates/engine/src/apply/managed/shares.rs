@@ -29,8 +29,7 @@ impl State {
         let job = if percent == 0 { Job::Drain } else { Job::Admit };
         let task = Task {
             is_automatic: request.is_none(),
-            share: Some(percent),
-            runner: Some(runner.join.instance.agent.clone()),
+            share: Some((percent, runner.join.instance.agent.clone())),
             ..Task::new(job, &runner.join.region, region, now_ms)
         };
         let earlier =

@@ -89,7 +89,7 @@ impl Judge<'_> {
         let (service, Task { job, from, side, .. }) = (&self.service, self.task);
         if verb == Verb::Verify {
             return Err(self.verify());
-        } else if let Some(agent) = &self.task.runner {
+        } else if let Some((_, agent)) = &self.task.share {
             return require(service.takes_steps(agent), || {
                 refuse(format!("{from} has no agent {agent} that takes steps"))
             });
