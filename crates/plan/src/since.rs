@@ -274,6 +274,8 @@ changes! {
     CLOSED_WRITERS = 6 => closes_second_writers;
     /// A `down` trigger fires again after a run that has failed without a lasting effect.
     REPEATED_FAILOVERS = 6 => repeats_failovers;
+    /// A held alert waits for the run of its own service, also among others, and if that ends in the alert's entry.
+    AWAITED_OWN_RUN = 6 => awaits_own_run;
 
     /// Services can have `sides`, and Baton keeps them serving.
     MANAGED_SERVICES = 6 => manages_services;

@@ -286,6 +286,10 @@ impl Script {
             "can-take-over" => {
                 return vec![self.state.can_take_over(words[1], words[2], self.now().wall_ms).to_string()];
             }
+            "together" => {
+                self.together = Some(Vec::new());
+                return Vec::new();
+            }
             "wait" => {
                 self.time_ms += number(words[1]);
                 let due = self.state.next_deadline_ms().is_some_and(|deadline| deadline <= self.time_ms);

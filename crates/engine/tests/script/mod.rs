@@ -30,6 +30,8 @@ pub(crate) struct Script {
     joins: BTreeMap<String, Join>,
     seen: BTreeMap<String, usize>,
     pub(crate) backup: Option<State>,
+    /// After `together`: the first command of an entry with two, once it is known.
+    together: Option<Vec<Command>>,
 }
 
 impl Script {
@@ -79,13 +81,17 @@ impl Script {
     }
 
     fn apply(&mut self, command: Command) -> Vec<String> {
+        if let Some(commands) = self.together.as_mut().filter(|commands| commands.is_empty()) {
+            commands.push(command);
+            return vec!["(shares its entry with the next command)".into()];
+        }
+        let commands = self.together.take().into_iter().flatten().chain([command]).collect();
         self.index += 1;
         let stamp = self.now();
         let before = self.state.clone();
-        let mut replies =
-            self.apply_beside_archive(&Batch { stamp, term: self.term, commands: vec![command] });
+        let mut replies = self.apply_beside_archive(&Batch { stamp, term: self.term, commands });
         invariants::check(&self.state).expect("every invariant holds");
-        match replies.remove(0) {
+        match replies.pop().expect("a reply") {
             Ok(answer) => {
                 let mut lines = self.news();
                 match answer {

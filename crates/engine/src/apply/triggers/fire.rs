@@ -316,12 +316,15 @@ impl State {
             let reason = format!("it has started {per_day} runs in the last 24 hours, which is the most");
             return Some(Obstacle { again: until(of_today[oldest], DAY_MS), ..Obstacle::hold(reason) });
         }
-        let under_way: Vec<_> =
-            runs.filter_map(|firing| firing.result.run()).filter(|run| self.active.contains(*run)).collect();
+        let mut active =
+            runs.filter(|firing| firing.result.run().is_some_and(|run| self.active.contains(run)));
+        let under_way = Vec::from_iter(active.clone().filter_map(|firing| firing.result.run()));
         if under_way.len() >= *at_once as usize {
+            let own = active.rfind(is_alike).filter(|_| self.rules().awaits_own_run());
+            let run = own.and_then(|firing| firing.result.run()).map(str::to_owned);
             let again = Some(Again::After(operator(trigger)));
             let reason = format!("{} is still under way", under_way.join(", "));
-            return Some(Obstacle { again, needs_person: false, ..Obstacle::hold(reason) });
+            return Some(Obstacle { again, run, needs_person: false, ..Obstacle::hold(reason) });
         }
         let contacts = &self.contacts.by_region();
         let regions: BTreeSet<_> = contacts.keys().map(String::as_str).chain(self.served()).collect();

@@ -39,12 +39,15 @@ impl State {
         let is_alert = matches!(condition, Condition::Alert(_));
         let under_way = obstacle.run.as_ref().filter(|run| is_alert && self.active.contains(*run));
         let again = match (&obstacle.again, under_way) {
-            (Some(Again::At(_)), Some(run)) => Again::After(run.clone()),
+            (Some(_), Some(run)) => Again::After(run.clone()),
             (Some(Again::At(at_ms)), None) => {
                 let run = obstacle.run.as_ref().filter(|_| is_alert);
                 let ended =
                     run.and_then(|run| self.registered(Kind::Trigger, trigger).ok()?.state.end_of(run));
-                let settled_ms = ended.map_or(0, |ended| ended.at_ms() + RESOLVED_WITHIN_MS);
+                // The end of a run is noted only after all commands of its entry.
+                let in_this_entry = run.filter(|_| self.rules().awaits_own_run()).map(|_| at.stamp.time_ms);
+                let ended_ms = ended.map(FiringEnd::at_ms).or(in_this_entry);
+                let settled_ms = ended_ms.map_or(0, |ms| ms + RESOLVED_WITHIN_MS);
                 Again::At(settled_ms.max(*at_ms))
             }
             (Some(after), _) => after.clone(),
