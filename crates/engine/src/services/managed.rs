@@ -264,8 +264,12 @@ impl<'a> ManagedService<'a> {
         let mut senders = senders
             .filter_map(|sender| self.regions.agents.in_region(sender).find(|agent| agent.live))
             .filter(|agent| self.is_able(agent));
-        let any_sender = senders.clone();
-        named.filter(is_heard).or_else(|| senders.rfind(is_heard)).or(named).or_else(|| any_sender.last())
+        let mut all_senders = senders.clone();
+        named
+            .filter(is_heard)
+            .or_else(|| senders.rfind(is_heard))
+            .or(named)
+            .or_else(|| all_senders.next_back())
     }
 
     /// Whether the service is down, and the canary of a region is no longer reported. Clients cannot wait for the end of that agent's lease.
