@@ -44,7 +44,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        commit: ["dbfd70a", "f299269", "3662e67", "9ead692", "79f45e1"]
+        commit: ["dbfd70a", "f299269", "3662e67", "9ead692", "79f45e1", "cc7d60e"]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
