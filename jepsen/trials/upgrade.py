@@ -1,0 +1,69 @@
+"""A managed service that a released program has registered fails over before, during and after an upgrade. Its client misses no row."""
+
+import os
+from collections.abc import Callable
+from pathlib import Path
+
+from lab import mysql, postgres, redis
+from lab.server import Server
+from lab.system import wait_for
+from lab.world import PROGRAMS, REGIONS, World, install
+from trials.drivers import Store, with_redis
+from trials.trial import Group, Suite
+
+
+class ReleasedStore(Store[Server]):
+    """All of Baton's processes begin with the released program."""
+
+    def __init__(self, world: World, kind: Callable[[str], Server]) -> None:
+        self.new_program = (PROGRAMS / "baton").readlink()
+        install("baton", Path(os.environ["BATON_RELEASE"]))
+        super().__init__(world, kind)
+        self.may_flap = True
+
+    def fail_over(self) -> None:
+        self.lose_primary()
+        self.require_all_rows()
+
+    def replace(self, role: str, region: str) -> None:
+        """Restarts a process with the installed program. The client sees no error."""
+        errors = len(self.client.errors)
+        self.world.kill(role, region)
+        self.world.spawn(role, region)
+        if role == "keeper":
+            self.cluster.await_keeper(region)
+        wait_for("the coordinators and agents", self.cluster.is_complete)
+        self.await_whole()
+        assert len(self.client.errors) == errors, self.client.errors[errors:]
+
+    def cluster_version(self) -> int:
+        return int(self.cluster.json("cluster", "upgrade", "status")["cluster_version"])
+
+
+def upgrade(store: ReleasedStore) -> None:
+    store.manage()
+    released_version = store.cluster_version()
+    store.fail_over()
+
+    # A new leader steers the released agent and keeper in east. West boots with the new program.
+    install("baton", store.new_program)
+    store.replace("coordinator", "north")
+    store.cluster.lead_from("north")
+    store.await_whole()
+    store.fail_over()
+
+    store.replace("coordinator", "east")
+    for region in REGIONS:
+        store.replace("agent", region)
+    store.replace("keeper", "east")
+    store.cluster.retry("cluster", "upgrade", "finalize")
+    assert store.cluster_version() > released_version
+    store.await_whole()
+    store.fail_over()
+    store.manage()
+
+
+group: Group[ReleasedStore] = Group("upgrade", ["$BATON_RELEASE"], ReleasedStore, Store.require_all_rows)
+group.add("mysql", upgrade, mysql.MySql, suite=Suite.RELEASE, needs=tuple(mysql.NEEDS))
+group.add("postgres", upgrade, postgres.Postgres, suite=Suite.RELEASE, needs=tuple(postgres.NEEDS))
+group.add("redis", upgrade, with_redis(), suite=Suite.RELEASE, needs=tuple(redis.NEEDS))
