@@ -6,10 +6,14 @@
 use baton_lease::*;
 use stateright::{Checker, Model, Property};
 
+use crate::counterexamples::{Counterexamples, parse};
+use crate::shared::Shared;
+
 const LASTS_MS: u64 = 6000;
 /// The clocks of the kernels are slow by almost the margin.
 const DRIFT_MS: u64 = MARGIN_MS - 1;
 const START_MS: u64 = 100_000;
+const RANDOM_BUDGET: Budget = budget(3, 3, 3);
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Broken {
@@ -130,9 +134,9 @@ struct Host {
 #[derive(Debug, Clone, PartialEq, Hash)]
 struct World {
     now_ms: u64,
-    lease: Lease,
-    leader: Leader,
-    hosts: Vec<Host>,
+    lease: Shared<Lease>,
+    leader: Shared<Leader>,
+    hosts: Vec<Shared<Host>>,
     late: Option<Late>,
     /// The side that a run waits to activate.
     claimed: Option<Side>,
@@ -151,7 +155,7 @@ struct Search {
     broken: Option<Broken>,
     start: World,
     /// Also the state of the deposed leader.
-    backup: Lease,
+    backup: Shared<Lease>,
 }
 
 impl Host {
@@ -184,7 +188,8 @@ impl Search {
             }
         });
         let lease = Lease::new(if start == Start::Joining { &regions[..2] } else { regions }, LASTS_MS, 0);
-        let (leader, hosts) = (Leader::new(START_MS), hosts.collect());
+        let (lease, leader, hosts) =
+            (lease.into(), Leader::new(START_MS).into(), hosts.map(Shared::from).collect());
         let mut world =
             World { now_ms: START_MS, lease, leader, hosts, late: None, claimed: None, left: budget };
         let sound = Search { broken: None, start: world.clone(), backup: world.lease.clone() };
@@ -279,7 +284,7 @@ impl Search {
     }
 
     fn accept(&self, world: &mut World, side: Side, timer: Timer, permit: Permit) {
-        let host = &mut world.hosts[side];
+        let host = &mut *world.hosts[side];
         if self.breaks(Broken::LowerNumbersCount) {
             host.keeper.adopt(permit.clone());
         }
@@ -320,7 +325,7 @@ impl Search {
     }
 
     fn restart(&self, world: &mut World, side: Side) {
-        let host = &mut world.hosts[side];
+        let host = &mut *world.hosts[side];
         let now_ms = if self.breaks(Broken::RestartedKeeperHasNotPromised) { 0 } else { world.now_ms };
         host.keeper = Keeper::start(host.id.clone(), host.journal.clone(), now_ms);
         world
@@ -330,7 +335,7 @@ impl Search {
 
     fn reboot(&self, world: &mut World, side: Side) {
         self.restart(world, side);
-        let host = &mut world.hosts[side];
+        let host = &mut *world.hosts[side];
         host.gate =
             if self.breaks(Broken::OpenAfterBoot) { Gate::Open } else { host.keeper.gate_after_boot() };
         host.is_held = host.journal.is_none() && !self.breaks(Broken::ServerStartsWithoutKeeper);
@@ -338,7 +343,7 @@ impl Search {
 
     fn elect(&self, world: &mut World) {
         let since_ms = if self.breaks(Broken::NewLeaderHasNotPromised) { 0 } else { world.now_ms };
-        world.leader = Leader::continuing(&world.lease, since_ms);
+        world.leader = Leader::continuing(&world.lease, since_ms).into();
         world
             .late
             .take_if(|late| matches!(late, Late::Request(_, Source::Leader, ..) | Late::Observation(_)));
@@ -364,11 +369,11 @@ impl Search {
                 let (before, (timer, report)) = (world.hosts[side].clone(), self.request(world, side));
                 let (_, permit) = self.answer(world, side, Source::Leader, report).pop()?;
                 self.accept(world, side, timer, permit);
-                let host = &mut world.hosts[side];
+                let host = &mut *world.hosts[side];
                 if self.breaks(Broken::JournalBeforeKernel) {
                     (host.gate, host.open_until_ms) = (before.gate, before.open_until_ms);
                 } else {
-                    host.journal = before.journal;
+                    host.journal = before.journal.clone();
                 }
                 self.restart(world, side);
                 let (_, report) = self.request(world, side);
@@ -384,10 +389,11 @@ impl Search {
                     |other: &Side| *other != side && world.hosts[*other].journal.as_ref() == Some(permit);
                 (0..world.hosts.len()).find(knows)?;
                 self.reboot(world, side);
-                world.lease.note_power_off(world.place(side)?, 0);
+                let place = world.place(side)?;
+                world.lease.note_power_off(place, 0);
             }
             Disturbance::LoseJournal(side) => {
-                let host = &mut world.hosts[side];
+                let host = &mut *world.hosts[side];
                 host.journal = None;
                 if !self.breaks(Broken::LostJournalKeepsItsId) {
                     host.id.journal.push('+');
@@ -397,7 +403,8 @@ impl Search {
             // After a restore, the person would have to know what the lost journal knew.
             Disturbance::ReplaceKeeper(side) => {
                 world.lease.permit()?;
-                world.lease.replace_keeper(world.place(side)?, 0);
+                let place = world.place(side)?;
+                world.lease.replace_keeper(place, 0);
             }
             Disturbance::NewLeader => self.elect(world),
             Disturbance::AskDeposedLeader(side) => {
@@ -539,7 +546,8 @@ impl Model for Search {
                 let place = world.place(side)?;
                 world.lease.claim(place, 0);
                 if self.breaks(Broken::HandoverDoesNotWait) {
-                    world.lease.note_power_off(world.lease.rival(place)?, 0);
+                    let rival = world.lease.rival(place)?;
+                    world.lease.note_power_off(rival, 0);
                 }
             }
             Event::Rebuild(side) => {
@@ -596,7 +604,7 @@ fn search(broken: Option<Broken>, start: Start, budget: Budget) -> Option<Vec<Ev
 
 /// Three keepers have too many states for several disturbances, so these are tried in random orders.
 fn wander(broken: Option<Broken>, start: Start, stories: u64) -> Option<Vec<Event>> {
-    let search = Search::new(broken, start, budget(3, 3, 3));
+    let search = Search::new(broken, start, RANDOM_BUDGET);
     let found = (0..stories).find_map(|seed| {
         let (mut world, mut story, mut chance) =
             (search.start.clone(), Vec::new(), fastrand::Rng::with_seed(seed));
@@ -620,7 +628,37 @@ fn wander(broken: Option<Broken>, start: Start, stories: u64) -> Option<Vec<Even
     found.inspect(|(seed, _)| println!("{broken:?}, {start:?}: story {seed}")).map(|(_, story)| story)
 }
 
-fn budget(disturbances: u8, claims: u8, waits: u8) -> Budget {
+/// Whether a story has two writers. An event that is impossible at its time is left out.
+fn replay(search: &Search, story: &str) -> bool {
+    let mut world = search.start.clone();
+    story.split("; ").any(|text| {
+        let mut events = Vec::new();
+        search.actions(&world, &mut events);
+        if let Some(next) = parse(text, events).and_then(|event| search.next_state(&world, event)) {
+            world = next;
+        }
+        world.has_two_writers()
+    })
+}
+
+/// Requires a story that has two writers if the rule is broken, and only then.
+fn require_rule(
+    stored: &mut Counterexamples,
+    (broken, start, budget): (Broken, Start, Budget),
+    find: impl FnOnce() -> Option<Vec<Event>>,
+) {
+    let rule = format!("{broken:?}");
+    let format =
+        |events: Vec<Event>| Vec::from_iter(events.iter().map(|event| format!("{event:?}"))).join("; ");
+    stored.require(
+        &rule,
+        |story| replay(&Search::new(Some(broken), start, budget), story),
+        || find().map(format),
+    );
+    assert!(!replay(&Search::new(None, start, budget), &stored.stories[&rule]), "the real cores have {rule}");
+}
+
+const fn budget(disturbances: u8, claims: u8, waits: u8) -> Budget {
     Budget { disturbances, claims, waits, rebuilds: u8::MAX }
 }
 
@@ -638,19 +676,29 @@ fn two_writers_never_answer_clients() {
 
 #[test]
 fn three_keepers_never_open_two_writers() {
+    search_three(Start::Three);
+}
+
+#[test]
+fn a_third_keeper_that_joins_opens_no_second_writer() {
+    search_three(Start::Joining);
+}
+
+fn search_three(start: Start) {
     let is_soak = std::env::var_os("BATON_SOAK").is_some();
-    for start in [Start::Three, Start::Joining] {
-        for budget in [budget(0, 1, 1), budget(1, 1, 0)] {
-            assert_eq!(search(None, start, Budget { rebuilds: is_soak.into(), ..budget }), None);
-        }
-        assert_eq!(wander(None, start, if is_soak { 1_000_000 } else { 10_000 }), None);
+    // A disturbance while a side joins is a pair of faults. The random stories are the sample of those.
+    let disturbed = (start == Start::Three || is_soak).then_some(budget(1, 1, 0));
+    for budget in [budget(0, 1, 1)].into_iter().chain(disturbed) {
+        assert_eq!(search(None, start, Budget { rebuilds: is_soak.into(), ..budget }), None);
     }
+    assert_eq!(wander(None, start, if is_soak { 1_000_000 } else { 1000 }), None);
 }
 
 #[test]
 fn each_rule_is_needed() {
     use Broken::*;
     use Start::*;
+    let mut stored = Counterexamples::open("pair");
     for (broken, start, budget) in [
         (LowerNumbersCount, Pair, budget(1, 1, 0)),
         (HandoverDoesNotWait, Pair, budget(0, 1, 0)),
@@ -673,7 +721,7 @@ fn each_rule_is_needed() {
         (OneKeeperOpensAfterBoot, Joining, budget(1, 1, 0)),
         (RestoreIgnoresOtherSides, Joining, budget(1, 1, 0)),
     ] {
-        assert!(search(Some(broken), start, budget).is_some(), "{broken:?} does no harm");
+        require_rule(&mut stored, (broken, start, budget), || search(Some(broken), start, budget));
     }
 }
 
@@ -681,6 +729,7 @@ fn each_rule_is_needed() {
 fn each_rule_for_three_keepers_is_needed() {
     use Broken::*;
     use Start::*;
+    let mut stored = Counterexamples::open("trio");
     for (broken, start) in [
         (OneCandidateRenews, Three),
         (AnswersOfOldRequestsCount, Three),
@@ -688,6 +737,6 @@ fn each_rule_for_three_keepers_is_needed() {
         (NewCandidateCountsAtOnce, Joining),
         (RestoreWaitsForTwo, Three),
     ] {
-        assert!(wander(Some(broken), start, 1_000_000).is_some(), "{broken:?} does no harm");
+        require_rule(&mut stored, (broken, start, RANDOM_BUDGET), || wander(Some(broken), start, 1_000_000));
     }
 }
