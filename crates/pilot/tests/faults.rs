@@ -102,24 +102,6 @@ impl Fault {
             ChangePassword,
         ])
     }
-
-    /// Whether it has other effects among three sides than in a pair. All pairs of faults take minutes there.
-    pub(crate) fn concerns_sides(self) -> bool {
-        use Fault::*;
-        matches!(
-            self,
-            PowerOff(_)
-                | LoseOthers(_)
-                | Cut(0)
-                | KillKeeper(0)
-                | Crash(1)
-                | SlowDown(1)
-                | Remove(2)
-                | Repair(_)
-                | Move(2)
-                | Restore
-        )
-    }
 }
 
 impl World {

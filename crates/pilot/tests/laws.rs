@@ -193,6 +193,7 @@ impl World {
             Some((_, Fault::Move(side))) => self.require(self.whole() == Some(side), Harm::LostMove),
             // A commit may have reached only the copy that is lost too.
             Some((_, Fault::LoseOthers(1 | 2))) if self.setting.is_synchronous() => {}
+            Some((_, Fault::Blackout(1 | 2))) if self.setting == Setting::SynchronousThree => {}
             Some(_) => self.require(self.sides().any(|side| self.commits(side)), Harm::Outage),
             None => self.require(!self.story.is_empty() || self.whole().is_some(), Harm::NoProgress),
         }

@@ -1,4 +1,4 @@
-//! Plays all pairs of faults, and random stories, against an active-active service with two balancers.
+//! Plays single faults, pairs of them, and random stories, against an active-active service with two balancers.
 
 use std::collections::BTreeMap;
 
@@ -10,12 +10,15 @@ use baton_engine::{Batch, Command, Effect, Stamp, State, invariants};
 use baton_pilot::{Row, TRAFFIC_ROWS};
 use baton_plan::stored::NEWEST;
 
+use crate::counterexamples::{Counterexamples, parse};
+use crate::sample::{scaled, second_faults};
 use crate::world::{REGIONS, side_in};
 
 /// No client fails for longer beside a side that could serve it, in seconds.
 const MAX_HARM: u64 = 20;
 /// The longest probation and the stages.
 const RETURN: u64 = 32 * 60;
+const RANDOM_STORIES: u64 = 200;
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Fault {
@@ -284,8 +287,7 @@ impl Shop {
             let fails = served.clone().all(|side| side.is_off)
                 || served.clone().any(|side| !side.is_off && side.errors > 0 && side.shares[0] == 100);
             self.harmed_for = if fails && could_serve { self.harmed_for + 1 } else { 0 };
-            // A side that Baton has just drained shows only after a moment that it has recovered.
-            self.require(self.harmed_for <= 2 * MAX_HARM, "clients fail beside a healthy side")?;
+            self.require(self.harmed_for <= MAX_HARM, "clients fail beside a healthy side")?;
         }
         Ok(())
     }
@@ -305,46 +307,58 @@ impl Shop {
     }
 }
 
-fn play_pairs(rows: &[Row]) -> Result<(), String> {
-    let calm = Shop::new(2, rows);
-    for first in faults(2) {
-        let mut shop = calm.clone();
-        shop.strike(first);
-        for pause in [1, 7, 30] {
-            shop.wait(pause)?;
-            for second in faults(2) {
-                let mut shop = shop.clone();
-                shop.strike(second);
-                shop.wait(50)?;
-                shop.recover()?;
-            }
-        }
-    }
-    Ok(())
-}
+/// The number of sides, and each fault with the seconds that follow it.
+#[derive(Debug)]
+struct Story(usize, Vec<(Fault, u64)>);
 
-fn play_random(rows: &[Row]) -> Result<(), String> {
-    (0..200).try_for_each(|seed| {
-        let (mut random, sides) = (fastrand::Rng::with_seed(seed), 2 + seed as usize % 2);
-        let mut shop = Shop::new(sides, rows);
-        for _ in 0..6 {
-            shop.strike(random.choice(faults(sides)).unwrap());
-            shop.wait(random.u64(1..100))?;
+impl Story {
+    fn play(&self, rows: &[Row]) -> Result<(), String> {
+        let mut shop = Shop::new(self.0, rows);
+        for (fault, seconds) in &self.1 {
+            shop.strike(*fault);
+            shop.wait(*seconds)?;
         }
         shop.recover()
-    })
+    }
+}
+
+/// All single faults, one in `step` pairs, and random stories.
+fn stories(step: usize, seeds: u64) -> Vec<Story> {
+    let mut all = Vec::from_iter(faults(2).into_iter().map(|fault| Story(2, vec![(fault, 50)])));
+    let beginnings = faults(2).into_iter().flat_map(|fault| [1, 8, 38].map(|pause| (fault, pause)));
+    for (number, first) in beginnings.enumerate() {
+        let seconds = second_faults(faults(2), number, step);
+        all.extend(seconds.into_iter().map(|second| Story(2, vec![first, (second, 50)])));
+    }
+    all.extend((0..seeds).map(|seed| {
+        let (mut random, sides) = (fastrand::Rng::with_seed(seed), 2 + seed as usize % 2);
+        Story(sides, (0..6).map(|_| (random.choice(faults(sides)).unwrap(), random.u64(1..100))).collect())
+    }));
+    all
 }
 
 #[test]
 fn an_active_active_service_keeps_all_laws() {
-    play_pairs(&TRAFFIC_ROWS).and_then(|()| play_random(&TRAFFIC_ROWS)).unwrap();
+    for story in stories(10, scaled(20, RANDOM_STORIES)) {
+        story.play(&TRAFFIC_ROWS).unwrap();
+    }
 }
 
 #[test]
 fn each_row_of_the_traffic_is_needed() {
+    let (mut stored, all) = (Counterexamples::open("traffic"), stories(1, RANDOM_STORIES));
     for (index, row) in TRAFFIC_ROWS.iter().enumerate() {
         let rows = [&TRAFFIC_ROWS[..index], &TRAFFIC_ROWS[index + 1..]].concat();
-        assert!(play_pairs(&rows).and_then(|()| play_random(&rows)).is_err(), "{}", row.name);
+        let is_harmful = |story: &Story| story.play(&rows).is_err();
+        let search = || all.iter().find(|story| is_harmful(story)).map(|story| format!("{story:?}"));
+        stored.require(row.name, |text| parse(text, &all).is_some_and(is_harmful), search);
+    }
+    for (row, text) in &stored.stories {
+        assert_eq!(
+            parse(text, &all).expect("a story").play(&TRAFFIC_ROWS),
+            Ok(()),
+            "the table lacks `{row}`"
+        );
     }
 }
 

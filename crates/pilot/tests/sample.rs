@@ -1,0 +1,12 @@
+//! The part of each search that `cargo test` plays. `scripts/soak simulations` plays all of it.
+
+/// The number for `cargo test`, or the one for the soak.
+pub(crate) fn scaled<T>(short: T, long: T) -> T {
+    if std::env::var_os("BATON_SOAK").is_some() { long } else { short }
+}
+
+/// The faults that follow the one with the number `first`: one in `step`. Each fault follows some of the others.
+pub(crate) fn second_faults<T>(all: impl IntoIterator<Item = T>, first: usize, step: usize) -> Vec<T> {
+    let step = scaled(step, 1);
+    all.into_iter().skip(first % step).step_by(step).collect()
+}

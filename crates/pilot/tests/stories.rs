@@ -1,0 +1,248 @@
+//! Single stories, and what the pilot says in them.
+
+use baton_engine::Command;
+use baton_engine::clients::{ClientNews, Receipt, Span, Trace};
+use baton_engine::managed::Wish;
+use baton_lease::Lapse;
+use baton_pilot::{ROWS, Sample};
+
+use crate::faults::Fault;
+use crate::world::{Setting, TICK_MS, World};
+
+#[test]
+fn a_position_that_never_rises_is_a_problem() {
+    for (setting, count) in [(Setting::Database, 0), (Setting::FixedPosition, 1)] {
+        let mut world = World::new(setting, &ROWS);
+        assert_eq!(world.decisions[0].problems, []);
+        world.wait(300_000);
+        let problems = &world.decisions[0].problems;
+        assert_eq!(problems.len(), count, "{problems:?}");
+        assert!(problems.iter().all(|problem| problem.what.contains("`position` of shop has never risen")));
+    }
+}
+
+#[test]
+fn only_the_third_failover_in_a_row_calls_a_person() {
+    let mut world = World::new(Setting::Database, &ROWS);
+    let after_failover = |primary| {
+        world.strike(Fault::PowerOff(primary));
+        world.wait(20_000);
+        world.strike(Fault::Repair(primary));
+        world.wait(60_000);
+        (world.decisions[0].problems.len(), world.decisions[0].question.is_some())
+    };
+    assert_eq!([0, 1, 0, 1].map(after_failover), [(0, false), (0, false), (1, true), (1, false)]);
+}
+
+#[test]
+fn a_primary_with_older_data_is_not_recommended_while_the_copy_only_lacks_its_agent() {
+    let mut world = World::new(Setting::Database, &ROWS);
+    assert!(world.strike(Fault::KillAgent(1)) && world.strike(Fault::OlderDiskAndRestart(0)));
+    world.wait(90_000);
+    let question = world.decisions[0].question.as_ref().expect("a question");
+    assert_eq!(question.next, "on the host in west: systemctl status baton-agent", "{}", question.text);
+    assert!(question.text.contains("--to east --accept-loss"), "{}", question.text);
+}
+
+#[test]
+fn of_two_sides_with_older_data_the_one_with_more_is_recommended() {
+    for (commits, best) in [([4, 8], "west"), ([8, 4], "east")] {
+        let mut world = World::new(Setting::Database, &ROWS);
+        world.strike(Fault::PowerOff(0));
+        world.wait(20_000);
+        for (host, commits) in world.hosts.iter_mut().zip(commits) {
+            host.server.stop();
+            host.server.log.truncate(commits);
+        }
+        world.strike(Fault::Repair(0));
+        world.wait(90_000);
+        let question = world.decisions[0].question.as_ref().expect("a question");
+        assert_eq!(question.next, format!("baton service move shop --to {best} --accept-loss"));
+    }
+}
+
+#[test]
+fn a_primary_with_older_data_is_recommended_if_its_copy_has_even_less() {
+    for age_ms in [6000, 40_000] {
+        let mut world = World::new(Setting::Database, &ROWS);
+        world.wait(5000);
+        let old = world.hosts[1].server.log.len();
+        world.wait(50_000);
+        let newer = world.hosts[0].server.log.len();
+        world.wait(age_ms);
+        for (host, commits) in world.hosts.iter_mut().zip([newer, old]) {
+            host.server.stop();
+            host.server.log.truncate(commits);
+        }
+        world.wait(45_000);
+        let question = world.decisions[0].question.as_ref().expect("a question");
+        assert_eq!(question.next, "baton service move shop --to east --accept-loss", "{}", question.text);
+    }
+}
+
+#[test]
+fn a_stopped_side_with_unknown_data_is_not_said_to_have_less() {
+    let mut world = World::new(Setting::Guarded, &ROWS);
+    world.strike(Fault::PowerOff(0));
+    world.wait(60_000);
+    world.strike(Fault::Repair(0));
+    world.hosts.iter_mut().for_each(|host| host.server.stop());
+    world.hosts[1].server.log.truncate(4);
+    world.wait(90_000);
+    let question = |world: &World| world.decisions[0].question.clone().expect("a question");
+    let text = question(&world).text;
+    assert!(text.contains("east is stopped, and may have more data. Start it before"), "{text}");
+
+    world.hosts[0].server.start(Setting::Guarded);
+    world.wait(10_000);
+    assert_eq!(question(&world).next, "baton service move shop --to east --accept-loss");
+}
+
+#[test]
+fn after_a_restore_a_silent_side_is_awaited_and_its_commits_are_kept() {
+    let mut world = World::new(Setting::Database, &ROWS);
+    world.strike(Fault::Cut(0));
+    world.wait(20_000);
+    assert!(world.commits(1));
+    assert!([Fault::Cut(1), Fault::Restore, Fault::Repair(0)].into_iter().all(|fault| world.strike(fault)));
+    world.wait(40_000);
+    let next = |world: &World| world.decisions[0].question.as_ref().expect("a question").next.clone();
+    assert_eq!(next(&world), "on the host in west: systemctl status baton-keeper");
+
+    let (service, region, reason) = ("shop".into(), "east".into(), "a guess".into());
+    assert!(world.propose(Command::SetService {
+        request: world.request(),
+        service,
+        region,
+        active: true,
+        reason
+    }));
+    let commits = world.hosts[1].server.log.clone();
+    world.strike(Fault::Repair(1));
+    world.wait(60_000);
+    assert!(next(&world).starts_with("baton service discard shop west"), "{}", next(&world));
+    assert!(world.hosts[1].server.log.starts_with(&commits));
+}
+
+#[test]
+fn an_accepted_loss_does_not_cover_the_commits_of_a_side_that_has_been_silent_since_a_restore() {
+    for fault in [Fault::Cut(0), Fault::PowerOff(0)] {
+        let mut world = World::new(Setting::Database, &ROWS);
+        world.strike(fault);
+        world.wait(20_000);
+        assert!(world.commits(1));
+        assert!(
+            [Fault::PowerOff(1), Fault::Restore, Fault::Repair(0)].into_iter().all(|next| world.strike(next))
+        );
+        world.wait(40_000);
+        for (region, active) in [("east".into(), true), ("west".into(), false)] {
+            let (request, service, reason) = (world.request(), "shop".into(), "a guess".into());
+            assert!(world.propose(Command::SetService { request, service, region, active, reason }));
+        }
+        assert!(world.wish(Wish::AcceptLoss("east".into())), "{fault:?}");
+        world.wait(40_000);
+        assert!(world.commits(0), "{fault:?}");
+
+        let commits = world.hosts[1].server.log.clone();
+        world.strike(Fault::Repair(1));
+        world.wait(60_000);
+        assert!(world.hosts[1].server.log.starts_with(&commits), "{fault:?}");
+        let question = world.decisions[0].question.as_ref().expect("a question");
+        assert!(question.next.starts_with("baton service discard shop west"), "{}", question.next);
+    }
+}
+
+#[test]
+fn an_outage_ends_only_with_a_success_after_the_last_repair() {
+    let mut world = World::new(Setting::Database, &ROWS);
+    let revision = world.state.service("shop").expect("a service").1.clients().revision;
+    let news = ClientNews::Began { last_wall_ms: None, cause: "a crash".into() };
+    assert!(world.propose(Command::RecordClients { service: "shop".into(), revision, news }));
+    world.wait(2000);
+    world.strike(Fault::Crash(0));
+    world.wait(10_000);
+    for (ago_ms, has_ended) in [(11_000, false), (0, true)] {
+        let span = Span { first_ago_ms: ago_ms, last_ago_ms: ago_ms, sent_ago_ms: ago_ms, ..Span::default() };
+        let trace = Trace { at: world.now(), spans: vec![span], ..Trace::default() };
+        let samples = [Sample { trace, ..Sample::default() }];
+        let news = baton_pilot::client_news(&world.state, "shop", (&samples, true), 0, world.now());
+        assert_eq!(matches!(news, Some(ClientNews::Ended(_))), has_ended, "{news:?}");
+    }
+}
+
+#[test]
+fn a_pause_does_not_end_an_outage() {
+    let mut world = World::new(Setting::Database, &ROWS);
+    let revision = world.state.service("shop").expect("a service").1.clients().revision;
+    let news = ClientNews::Began { last_wall_ms: None, cause: "a crash".into() };
+    assert!(world.propose(Command::RecordClients { service: "shop".into(), revision, news }));
+    let news = |world: &World| baton_pilot::client_news(&world.state, "shop", (&[], true), 0, world.now());
+    world.strike(Fault::Pause);
+    world.wait(10_000);
+    assert_eq!(news(&world), Some(ClientNews::Ended(Vec::new())));
+
+    world.strike(Fault::Crash(0));
+    world.wait(10_000);
+    assert_eq!(news(&world), None);
+}
+
+#[test]
+fn a_lapse_that_no_canary_reports_becomes_one_outage() {
+    let mut world = World::new(Setting::Database, &ROWS);
+    world.wait(60_000);
+    let news = |world: &World, lasted_ms, ago_ms| {
+        baton_pilot::lapse_news(&world.state, "shop", Lapse::new(lasted_ms, ago_ms), world.now())
+    };
+    assert_eq!([news(&world, 2000, 10_000), news(&world, 18_000, 1000)], [None, None]);
+
+    let revision = world.state.service("shop").expect("a service").1.clients().revision;
+    let (lapse, now) = (news(&world, 18_000, 10_000).expect("an outage"), world.now());
+    assert!(world.propose(Command::RecordClients { service: "shop".into(), revision, news: lapse }));
+    let outage = world.state.service("shop").expect("a service").1.clients().outages[0].clone();
+    assert_eq!((outage.began_wall_ms, outage.ended), (now.wall_ms - 28_000, Some(now.earlier_by(10_000))));
+
+    world.wait(5000);
+    assert_eq!(news(&world, 18_000, 14_900), None);
+}
+
+#[test]
+fn writes_that_a_restart_has_lost_call_a_person_also_after_a_second_outage() {
+    for (missing, is_asking) in [(0, false), (2, true)] {
+        let mut world = World::new(Setting::Database, &ROWS);
+        let (now, sender) = (world.now(), "west".to_owned());
+        let receipt =
+            Receipt { sender, last: now, first: Some(now), acknowledged: 9, missing: Some(missing) };
+        let crash = || ClientNews::Began { last_wall_ms: None, cause: "a crash".into() };
+        for news in [crash(), ClientNews::Ended(vec![receipt]), crash(), ClientNews::Ended(Vec::new())] {
+            let revision = world.state.service("shop").expect("a service").1.clients().revision;
+            assert!(world.propose(Command::RecordClients { service: "shop".into(), revision, news }));
+        }
+        world.tick();
+        assert_eq!(world.decisions[0].question.is_some(), is_asking);
+    }
+}
+
+#[test]
+fn a_primary_that_nobody_could_replace_serves_again_although_its_keeper_returns_before_its_agent() {
+    let mut closed = 0;
+    for ticks in 0..16 {
+        let mut world = World::new(Setting::Synchronous, &ROWS);
+        world.strike(Fault::KillAgent(1));
+        world.wait(ticks * TICK_MS);
+        world.strike(Fault::Cut(0));
+        world.wait(10_000);
+        world.strike(Fault::Repair(1));
+        world.wait(90_000);
+        if world.accepts(0) || world.accepts(1) {
+            continue;
+        }
+        closed += 1;
+        world.strike(Fault::Repair(0));
+        world.strike(Fault::KillAgent(0));
+        world.wait(2000);
+        world.strike(Fault::Repair(0));
+        world.wait(20_000);
+        assert!(world.commits(0), "{ticks}");
+    }
+    assert!(closed > 0);
+}
