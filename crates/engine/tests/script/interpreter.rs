@@ -212,6 +212,11 @@ impl Script {
                 }
             }
             "keepers" => return self.keepers(&words),
+            "managed-pair" => return self.managed_pair(&rest(1)),
+            "status" => self.record_status(&words),
+            "steer" => self.steer(&words),
+            "wish" => self.wish(&words),
+            "sides" => return self.sides(words[1]),
             "pages" => return self.pages(),
             "service" => return self.service(words[1]),
             "routes" => {

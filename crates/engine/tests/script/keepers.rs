@@ -16,6 +16,7 @@ impl Script {
                 let mut status = Status::default();
                 status.keeper.region = lease.regions()[side].clone();
                 (status.permit, status.is_listening) = (permit.cloned(), true);
+                status.protected = vec![([0, 0, 0, 0], 5432).into()];
                 status.is_open = permit.is_none_or(|permit| permit.opens(side));
                 let has = |problem: &str| words.contains(&&*format!("{}:{problem}", lease.regions()[side]));
                 if has("gap") {

@@ -3,6 +3,7 @@
 mod commands;
 mod interpreter;
 mod keepers;
+mod managed;
 mod queries;
 
 use std::collections::BTreeMap;
@@ -91,7 +92,9 @@ impl Script {
         let before = self.state.clone();
         let mut replies = self.apply_beside_archive(&Batch { stamp, term: self.term, commands });
         invariants::check(&self.state).expect("every invariant holds");
-        match replies.pop().expect("a reply") {
+        let reply = replies.pop().expect("a reply");
+        assert!(replies.iter().all(Result::is_ok), "the first command of the entry is rejected: {replies:?}");
+        match reply {
             Ok(answer) => {
                 let mut lines = self.news();
                 match answer {
