@@ -43,6 +43,22 @@ impl Handle {
     }
 }
 
+pub(crate) fn config(name: String, region: String, slots: u32, members: usize) -> Config {
+    Config {
+        name,
+        region,
+        servers: (0..members).map(coordinator::address).collect(),
+        data_dir: PathBuf::new(),
+        slots,
+        labels: Default::default(),
+        secrets: Vec::new(),
+        faults: Vec::new(),
+        supervisor: Vec::new(),
+        observe: None,
+        certs: None,
+    }
+}
+
 /// Adds the host and starts the agent's process.
 pub(crate) fn start(sim: &mut Sim<'_>, world: &SharedWorld, members: usize, place: usize) -> Handle {
     let handle = Handle::default();
@@ -50,19 +66,7 @@ pub(crate) fn start(sim: &mut Sim<'_>, world: &SharedWorld, members: usize, plac
     sim.host(name(place), move || {
         let (world, Handle { notifier, gate }) = (world.clone(), of_host.clone());
         let (agent, region, slots) = world.lock().agent(place);
-        let config = Config {
-            name: agent,
-            region,
-            servers: (0..members).map(coordinator::address).collect(),
-            data_dir: PathBuf::new(),
-            slots,
-            labels: Default::default(),
-            secrets: Vec::new(),
-            faults: Vec::new(),
-            supervisor: Vec::new(),
-            observe: None,
-            certs: None,
-        };
+        let config = config(agent, region, slots, members);
         let memory = world.lock().recover_journal(place);
         let machine = move |own: Notifier| {
             *notifier.lock().unwrap_or_else(PoisonError::into_inner) = Some(own);

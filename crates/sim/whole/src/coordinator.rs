@@ -58,11 +58,21 @@ impl Setup {
 
 /// Adds the host and starts the coordinator's process.
 pub(crate) fn start(sim: &mut Sim<'_>, world: &SharedWorld, setup: &Setup, member: usize) {
-    let (world, setup, disk) = (world.clone(), setup.clone(), Disk::default());
-    let region = world.lock().region(member);
+    let (world, region) = (world.clone(), world.lock().region(member));
+    start_with(sim, setup, member, region, move |disk| witness(&world, disk, member));
+}
+
+/// The same without a world. Each process gets a new witness.
+pub(crate) fn start_with(
+    sim: &mut Sim<'_>,
+    setup: &Setup,
+    member: usize,
+    region: String,
+    witness: impl Fn(&Disk) -> Witness + 'static,
+) {
+    let (setup, disk) = (setup.clone(), Disk::default());
     sim.host(name(member), move || {
-        let platform =
-            Platform { witness: Some(witness(&world, &disk, member)), ..platform(&disk, setup.sync_ms) };
+        let platform = Platform { witness: Some(witness(&disk)), ..platform(&disk, setup.sync_ms) };
         let config = setup.config(member, region.clone());
         async move {
             let connections = listen().await?;

@@ -5,7 +5,7 @@
 //! `play` advances the network and the world in turn. `coordinator`, `agent` and `people` are the hosts, and `wire`,
 //! `disk` and `links` are what they run on. The world comes from `baton-sim`: machines, supervisors, the target,
 //! faults, people and all laws but `cluster_time`. `driver` plays seeds in separate processes. `changes` plays
-//! changes of members instead.
+//! changes of members instead, and `managed` a managed service. Each of these two is a `scenario`.
 
 mod agent;
 mod changes;
@@ -14,8 +14,10 @@ mod coordinator;
 mod disk;
 mod driver;
 mod links;
+mod managed;
 mod people;
 mod play;
+mod scenario;
 mod script;
 mod wire;
 
@@ -41,6 +43,9 @@ struct Args {
     /// Found a cluster and change its members, with interruptions and kills.
     #[arg(long, conflicts_with_all = ["script", "shrink", "twice", "require"])]
     changes: bool,
+    /// Keep a managed database serving, while its hosts and the leader fail.
+    #[arg(long, conflicts_with_all = ["script", "shrink", "twice", "require", "changes"])]
+    managed: bool,
     /// Print what happened.
     #[arg(long)]
     trace: bool,
@@ -65,9 +70,14 @@ fn main() -> anyhow::Result<ExitCode> {
     mad_turmoil::rand::set_rng(StdRng::seed_from_u64(seed));
     fastrand::seed(seed);
     let arguments = Args::parse();
+    if arguments.changes || arguments.managed {
+        let scenario = if arguments.changes { changes::SCENARIO } else { managed::SCENARIO };
+        return match script {
+            Some(_) => scenario.play_and_print(seed, arguments.trace),
+            None => scenario.play_seeds(&arguments.seeds, arguments.jobs),
+        };
+    }
     match script {
-        Some(_) if arguments.changes => changes::play_and_print(seed, arguments.trace),
-        None if arguments.changes => changes::play_seeds(&arguments.seeds, arguments.jobs),
         Some(script) if arguments.shrink => driver::shrink(&script),
         Some(script) => play::play_and_print(&script, arguments.trace),
         None if arguments.twice => driver::play_twice(&arguments.seeds),

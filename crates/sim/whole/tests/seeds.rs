@@ -26,3 +26,8 @@ fn a_seed_played_twice_is_the_same_to_the_last_byte() {
 fn changes_of_members_lose_no_quorum_that_the_status_promised() {
     simulate("--changes --seeds 0..1", "--changes --seeds 0..4");
 }
+
+#[test]
+fn a_managed_database_has_one_writer_and_recovers() {
+    simulate("--managed --seeds 0..2", "--managed --seeds 0..40");
+}
