@@ -1,6 +1,6 @@
 //! Actions that the leader wants run outside of any run.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::Read;
 use std::net::TcpListener;
@@ -105,10 +105,11 @@ async fn a_supervisor_takes_further_queries_unless_it_was_killed_or_a_process_is
         assert_eq!(answer.outcome(), Outcome::Succeeded, "{}", answer.message);
         answer.outputs["pid"].parse::<i32>().unwrap()
     };
-    // A query that is lost with its session can keep one busy.
     let pids = [supervisor_of("").await, supervisor_of("").await, supervisor_of("").await];
     let first = pids[2];
-    assert!(pids[..2].contains(&first) || pids[0] == pids[1], "{pids:?}");
+    // Only a query that is lost with its session can keep one busy.
+    let sessions = bench.leader.script(|script| script.hellos.len());
+    assert!(BTreeSet::from(pids).len() <= sessions.min(2), "{pids:?} in {sessions} sessions");
 
     kill(first);
     let second = supervisor_of("sleep 600 >/dev/null 2>&1 & echo $! > $BATON_AGENT_HOME/left").await;
