@@ -13,7 +13,7 @@ impl Cluster {
 
     /// A shell command that blocks until the test releases this file.
     pub(crate) fn blocking_command(&self, file: &str) -> String {
-        format!("while ! test -e {}; do sleep 0.05; done", self.path(file).display())
+        format!("while ! test -e {}; do sleep 0.2; done", self.path(file).display())
     }
 
     /// Creates the file, which unblocks the commands that wait for it.
