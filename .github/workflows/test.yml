@@ -34,6 +34,7 @@ jobs:
       - uses: ./.github/actions/install-tools
       - uses: Swatinem/rust-cache@v2
       - run: cargo test --workspace --locked
+      - run: scripts/servers
       - name: Check the packages
         run: |
           apt-get install --yes --no-install-recommends lintian
@@ -46,11 +47,12 @@ jobs:
       matrix:
         commit: ["dbfd70a", "f299269", "3662e67", "9ead692", "79f45e1", "cc7d60e"]
     runs-on: ubuntu-24.04
+    container: {image: "rust:1-bookworm", options: --privileged --init}
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0
-      - run: rustup toolchain install stable --profile minimal && rustup default stable
+      - uses: ./.github/actions/install-tools
       - uses: Swatinem/rust-cache@v2
       - run: scripts/check-release ${{ matrix.commit }}

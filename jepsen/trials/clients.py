@@ -59,7 +59,7 @@ def fail_over(fault: Fault) -> Callable[[Shop], None]:
     return script
 
 
-group.add("frozen", fail_over(lambda shop: frozen(*shop.primary.pids())), REWINDS, suite=Suite.TEST)
+group.add("frozen", fail_over(lambda shop: frozen(*shop.primary.pids())), REWINDS, suite=Suite.CI)
 group.add("blocked", fail_over(block), REWINDS)
 
 

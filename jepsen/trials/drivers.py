@@ -12,12 +12,12 @@ from lab.client import Client
 from lab.cluster import Cluster
 from lab.mysql import MySql
 from lab.redis import DURABLE, Redis
-from lab.server import Daemon
+from lab.server import Server
 from lab.system import Json, attempt, run, wait_for
 from lab.world import ROOT, World, frozen, mount_disk, write_file
 from trials.trial import Group, Suite
 
-S = TypeVar("S", bound=Daemon)
+S = TypeVar("S", bound=Server)
 PAGES = ROOT / "pages"
 FAST_COPIES = "repl-diskless-sync-delay 0\n"
 
@@ -111,7 +111,7 @@ def with_redis(settings: str = DURABLE, *login: str) -> Callable[[str], Redis]:
 group: Group[Store[Redis]] = Group("redis", redis.NEEDS, Store, Store.require_all_rows)
 
 
-@group.trial(with_redis("save ''"), suite=Suite.TEST)
+@group.trial(with_redis("save ''"), suite=Suite.CI)
 def restarts_without_its_data(store: Store[Redis]) -> None:
     """A supervisor is faster than Baton, and the copy would fetch the empty data set at once."""
     store.manage()
@@ -396,7 +396,7 @@ def errant_transaction(store: Store[MySql]) -> None:
     store.move()
 
 
-@servers.trial(MySql)
+@servers.trial(MySql, suite=Suite.CI)
 def discarded_transactions_are_kept(store: Store[MySql]) -> None:
     store.manage()
     store.pause_client()

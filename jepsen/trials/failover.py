@@ -77,7 +77,7 @@ def leader_dies_before_promotion_dns_and_backup(shop: Shop) -> None:
     assert "seconds are less than an hour" in str(cluster.steps(RUN)["database/accept-loss"])
 
 
-@group.trial(suite=Suite.TEST)
+@group.trial(suite=Suite.CI)
 def leader_dies_during_promotion_dns_and_backup(shop: Shop) -> None:
     relay = NameRelay(shop)
     with blocked_promotion(shop, relay.param):
@@ -177,7 +177,7 @@ def archive_is_full(shop: Shop) -> None:
     shop.require_failover()
 
 
-@group.trial(suite=Suite.TEST)
+@group.trial(suite=Suite.CI)
 def leader_dies_in_a_planned_move(shop: Shop) -> None:
     with frozen(shop.west.process("startup")):
         shop.fail_over("--mode", "graceful")
@@ -259,7 +259,7 @@ def region_is_lost_with_the_leader(shop: Shop) -> None:
     assert shop.cluster.show(RUN)["operator"] == "trigger shop-east-lost"
 
 
-@group.trial(suite=Suite.TEST)
+@group.trial(suite=Suite.CI)
 def silent_region_is_turned_off_before_the_promotion(shop: Shop) -> None:
     """Its database goes on taking writes."""
     shop.world.freeze("east", "coordinator", "agent")

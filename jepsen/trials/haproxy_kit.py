@@ -97,7 +97,7 @@ def open_connections(shop: Shop) -> None:
     assert not any("east" in shop.ask(connection) for connection in connections)
 
 
-@group.trial(suite=Suite.TEST)
+@group.trial(suite=Suite.CI)
 def maintenance(shop: Shop) -> None:
     """A server that a person took out stays out, and the maintenance page is no region."""
     shop.balancer.tell("set server shop/east2 state maint")
@@ -138,7 +138,7 @@ def drilled(shop: Shop) -> None:
     assert shop.serving() == {"app-west-a", "app-west-b"}, shop.serving()
 
 
-@group.trial(suite=Suite.TEST)
+@group.trial(suite=Suite.CI)
 def lost_balancer(shop: Shop) -> None:
     balancers = f"--param=balancers=/run/gone.sock,{shop.balancer.socket}"
     shop.cluster.baton("run", "start", "shop-leave", "--param=from=east", balancers, "--mode=graceful", "--wait")
@@ -147,7 +147,7 @@ def lost_balancer(shop: Shop) -> None:
     wait_for("all servers", lambda: shop.serving() == set(SERVERS))
 
 
-@group.trial(suite=Suite.TEST)
+@group.trial(suite=Suite.CI)
 def canceled_return(shop: Shop) -> None:
     """The region keeps its share, until a move takes that away."""
     shop.leave("east", "ungraceful")

@@ -343,7 +343,7 @@ CHAPTERS: list[Callable[[Pair], None]] = [
 group = Group("keepers", ["redis-server"], Pair)
 
 
-@group.trial(suite=Suite.TEST)
+@group.trial(suite=Suite.CI)
 def redis_pair(pair: Pair) -> None:
     for chapter in CHAPTERS:
         print(chapter.__name__.replace("_", " "))

@@ -79,7 +79,7 @@ class Shop:
 group = Group("managed", NEEDS, Shop, Shop.await_whole)
 
 
-@group.trial(suite=Suite.TEST)
+@group.trial(suite=Suite.CI)
 def from_an_empty_disk(shop: Shop) -> None:
     shop.manage()
     shop.cluster.await_ready("shop-move")

@@ -118,7 +118,7 @@ def synchronous(shop: Shop) -> None:
     assert shop.follower() == "postgres|db1|sync", shop.follower()
 
 
-@group.trial(REWINDS + NAMED, suite=Suite.TEST)
+@group.trial(REWINDS + NAMED, suite=Suite.CI)
 def synchronous_crash(shop: Shop) -> None:
     shop.open({"rpo": "2m"}, name="db2")
     shop.fail_over()

@@ -67,7 +67,7 @@ class Shop:
 group = Group("sides", NEEDS, Shop)
 
 
-@group.trial(suite=Suite.TEST)
+@group.trial(suite=Suite.CI)
 def added_and_removed(shop: Shop) -> None:
     """The servers have no `wal_log_hints`, so a copy that could not simply follow would need a base backup."""
     shop.keep("east", "west")

@@ -94,7 +94,7 @@ group.add("fails-all", lambda shop: leaves_and_returns(shop, 100))
 group.add("fails-a-tenth", lambda shop: leaves_and_returns(shop, 10))
 
 
-@group.trial(suite=Suite.TEST)
+@group.trial(suite=Suite.CI)
 def sick_side_and_lost_balancer(shop: Shop) -> None:
     """A server that a person has taken out stays out, and a balancer that was away is corrected."""
     shop.balancers["outside"].tell("set server shop/east2 state maint")

@@ -14,6 +14,7 @@ class Suite(StrEnum):
     """The command that plays a trial regularly."""
 
     TEST = "cargo test"
+    CI = "scripts/servers"
     SOAK = "scripts/soak trials"
     RELEASE = "scripts/check-release"
 

@@ -59,6 +59,7 @@ fn plans_and_runs() {
 }
 
 #[test]
+#[ignore = "has real servers, so `scripts/servers` runs it"]
 fn failing_over_postgres() {
     if !Path::new("/usr/lib/postgresql/15/bin/initdb").exists() {
         return crate::skip::skip("PostgreSQL 15 is not installed");
@@ -95,6 +96,7 @@ fn operating_a_cluster() {
 }
 
 #[test]
+#[ignore = "has real servers, so `scripts/servers` runs it"]
 fn regions_leave_and_return_behind_haproxy() {
     const PAGE: &str = "cluster/active-active.md";
     const CONFIG: &str = "cluster/local/haproxy.cfg";

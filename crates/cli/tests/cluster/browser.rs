@@ -11,6 +11,7 @@ use crate::support::{BATON, Cluster};
 pub(crate) const READABILITY_CHECK: &str = include_str!("support/readable.js");
 
 #[test]
+#[ignore = "has a real browser, so `scripts/servers` runs it"]
 fn two_people_approve_in_a_role_and_the_page_updates() {
     let Some(mut browser) = Chromium::open() else { return };
     let mut cluster = Cluster::start(&[("w1", "west")], "");
@@ -46,6 +47,7 @@ fn two_people_approve_in_a_role_and_the_page_updates() {
 }
 
 #[test]
+#[ignore = "has a real browser, so `scripts/servers` runs it"]
 fn a_run_with_child_plans_is_shown_whole_and_its_locks_once() {
     let Some(mut browser) = Chromium::open() else { return };
     let mut cluster = Cluster::start(&[], "");
@@ -71,6 +73,7 @@ fn a_run_with_child_plans_is_shown_whole_and_its_locks_once() {
 }
 
 #[test]
+#[ignore = "has a real browser, so `scripts/servers` runs it"]
 fn a_doubt_is_resolved_with_the_keyboard_alone() {
     let Some(mut browser) = Chromium::open() else { return };
     let mut cluster = Cluster::start(&[("w1", "west")], "");
@@ -98,6 +101,7 @@ fn a_doubt_is_resolved_with_the_keyboard_alone() {
 }
 
 #[test]
+#[ignore = "has a real browser, so `scripts/servers` runs it"]
 fn the_page_survives_takeovers_and_shows_when_there_is_no_leader() {
     let Some(mut browser) = Chromium::open() else { return };
     let mut cluster = Cluster::start(&[("w1", "west")], "");
@@ -140,6 +144,7 @@ fn the_page_survives_takeovers_and_shows_when_there_is_no_leader() {
 }
 
 #[test]
+#[ignore = "has a real browser, so `scripts/servers` runs it"]
 fn a_page_that_no_coordinator_answers_appears_when_they_return() {
     let Some(mut browser) = Chromium::open() else { return };
     let mut cluster = Cluster::start(&[], "");
@@ -154,6 +159,7 @@ fn a_page_that_no_coordinator_answers_appears_when_they_return() {
 }
 
 #[test]
+#[ignore = "has a real browser, so `scripts/servers` runs it"]
 fn a_thousand_steps_are_one_page_that_is_readable() {
     let Some(mut browser) = Chromium::open() else { return };
     let mut cluster = Cluster::start(&[("w1", "west")], "");
@@ -186,6 +192,7 @@ fn a_thousand_steps_are_one_page_that_is_readable() {
 }
 
 #[test]
+#[ignore = "has a real browser, so `scripts/servers` runs it"]
 fn a_refused_answer_keeps_its_input_while_other_questions_change() {
     let Some(mut browser) = Chromium::open() else { return };
     let mut cluster = Cluster::start(&[], "");
@@ -216,6 +223,7 @@ fn a_refused_answer_keeps_its_input_while_other_questions_change() {
 }
 
 #[test]
+#[ignore = "has a real browser, so `scripts/servers` runs it"]
 fn every_page_is_readable_with_long_names_on_all_screens_and_on_paper() {
     let Some(mut browser) = Chromium::open() else { return };
     let mut cluster = Cluster::start(&[("w1", "west")], "");

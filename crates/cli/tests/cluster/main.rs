@@ -7,7 +7,6 @@ mod support;
 
 mod again;
 mod agents;
-mod all_trials;
 mod apply;
 mod automation;
 mod balancers;
@@ -25,6 +24,7 @@ mod drills;
 mod every_call;
 mod footprint;
 mod forecast;
+mod guides;
 mod http;
 mod journals;
 mod lasts;

@@ -11,6 +11,7 @@ use crate::targets::aws::{self, Aws};
 
 /// The cases share moto, because it is slow to start.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "has real servers, so `scripts/servers` runs it"]
 async fn the_templates_work_with_the_real_command() {
     if rerun_offline() {
         return;

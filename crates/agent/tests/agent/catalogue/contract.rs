@@ -57,9 +57,10 @@ const CLOUD: &[(Fault, End)] =
 
 /// Makes a test of each row: the template, its target with arguments, the ends for [`COLUMNS`], and further faults.
 macro_rules! contract {
-    ($($test:ident: $template:literal, $target:literal, $ends:expr, $more:expr;)*) => {
+    ($($(#[$attribute:meta])* $test:ident: $template:literal, $target:literal, $ends:expr, $more:expr;)*) => {
         pub(super) const TEMPLATES: &[&str] = &[$($template),*];
         $(#[tokio::test(flavor = "multi_thread")]
+        $(#[$attribute])*
         async fn $test() {
             check($template, $target, $ends, $more).await;
         })*
@@ -88,12 +89,17 @@ contract! {
     dns_address: "dns-shift", "knot A", [Done, Done, Impossible, Impossible, InDoubt], &[];
     dns_weight: "dns-weight", "knot SRV", [Done, Done, Impossible, Impossible, InDoubt], &[];
     // Patroni never gives a promotion up.
+    #[ignore = "has real servers, so `scripts/servers` runs it"]
     patroni: "patroni-promote", "patroni", [Done, Done, InDoubt, Impossible, InDoubt], &[(Refused, Fails("HTTP 401"))];
     // The server dies, and keeps the request.
+    #[ignore = "has real servers, so `scripts/servers` runs it"]
     postgres: "postgres-promote", "promotion", [Done, Done, InDoubt, InDoubt, Impossible], &[];
     // A backup that has failed leaves nothing, so the next attempt makes one.
+    #[ignore = "has real servers, so `scripts/servers` runs it"]
     pgbackrest: "pgbackrest-backup", "pgbackrest", [Done, Done, Done, Done, InDoubt], &[];
+    #[ignore = "has real servers, so `scripts/servers` runs it"]
     rewind: "postgres-rewind", "rewind", [InDoubt, InDoubt, InDoubt, Fails("Permission denied"), Impossible], &[];
+    #[ignore = "has real servers, so `scripts/servers` runs it"]
     redis: "redis-failover", "redis", [Done, Done, InDoubt, Fails("has aborted"), InDoubt],
         &[(EndsElsewhere, Fails("the master, and not")), (AnswerLost, Done)];
     terraform: "terraform-apply", "terraform", [InDoubt, InDoubt, InDoubt, FULL, Impossible], &[];

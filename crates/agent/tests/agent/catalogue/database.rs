@@ -188,6 +188,7 @@ async fn assert_slow_promotion_completes(bench: &Bench, pair: &Pair) -> Frozen {
 
 /// A session that could still write is ended, and the next one reads only.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "has real servers, so `scripts/servers` runs it"]
 async fn writes_are_stopped_and_allowed_again() {
     let bench = Bench::start().await;
     let Some(pair) = Pair::start() else { return };
@@ -207,6 +208,7 @@ async fn writes_are_stopped_and_allowed_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "has real servers, so `scripts/servers` runs it"]
 async fn a_directory_is_restored_to_a_position() {
     let bench = Bench::start().await;
     let Some(pair) = Pair::start() else { return };
@@ -246,6 +248,7 @@ async fn a_directory_is_restored_to_a_position() {
 
 /// Starting the old primary after that does not create a second primary.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "has real servers, so `scripts/servers` runs it"]
 async fn a_restore_without_a_repository_leaves_the_fence() {
     let bench = Bench::start().await;
     let Some(pair) = Pair::start() else { return };
@@ -265,6 +268,7 @@ async fn a_restore_without_a_repository_leaves_the_fence() {
 
 /// One server replicates from one of its databases into another.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "has real servers, so `scripts/servers` runs it"]
 async fn a_conflict_stops_replication_until_it_is_solved() {
     let bench = Bench::start().await;
     let Some(pair) = Pair::start() else { return };
@@ -299,6 +303,7 @@ async fn a_conflict_stops_replication_until_it_is_solved() {
 
 /// A server that was restored to a moment has that in its settings, and a standby with them promotes itself.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "has real servers, so `scripts/servers` runs it"]
 async fn a_fenced_server_follows_the_new_primary_and_does_not_promote_itself() {
     let bench = Bench::start().await;
     let Some(pair) = Pair::start() else { return };
@@ -318,6 +323,7 @@ async fn a_fenced_server_follows_the_new_primary_and_does_not_promote_itself() {
 
 /// Debian keeps the settings outside of the data directory. The server crashed with a write of its own, so it recovers first.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "has real servers, so `scripts/servers` runs it"]
 async fn a_cluster_of_debian_is_rewound_and_started() {
     let bench = Bench::start().await;
     let Some(pair) = Pair::start() else { return };
@@ -351,6 +357,7 @@ async fn a_cluster_of_debian_is_rewound_and_started() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "has real servers, so `scripts/servers` runs it"]
 async fn a_database_is_failed_over_and_the_old_side_rebuilt_twice() {
     let bench = Bench::start().await;
     let Some(pair) = Pair::start() else { return };

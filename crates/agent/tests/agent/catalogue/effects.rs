@@ -65,6 +65,7 @@ effects! {
         "kubernetes-apply": NotReady, Late;
         "kubernetes-scale": NotReady, Late;
     }
+    #[ignore = "has real servers, so `scripts/servers` runs it"]
     pair {
         "postgres-checkpoint": NotReady, Synchronous;
         "postgres-verify-write": NotReady, Synchronous;
@@ -77,6 +78,7 @@ effects! {
         "postgres-stop": NotReady, Late;
         "postgres-fence": NotReady, Late;
     }
+    #[ignore = "has real servers, so `scripts/servers` runs it"]
     patroni {
         "patroni-rebuild": NotReady, Late;
         "patroni-demote": NotReady, Late;

@@ -14,6 +14,7 @@ use crate::targets::kubernetes::Cluster;
 
 /// The cases share a control plane, because it is slow to start.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "has real servers, so `scripts/servers` runs it"]
 async fn the_templates_work_with_the_rights_of_the_shipped_role() {
     if rerun_offline() {
         return;

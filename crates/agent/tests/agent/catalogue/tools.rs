@@ -116,6 +116,7 @@ fn write_ansible_files(bench: &Bench) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "has real servers, so `scripts/servers` runs it"]
 async fn changes_of_ansible_are_counted_and_the_causes_of_exit_4_are_distinguished() {
     let bench = Bench::start().await;
     let Some(_) = find_program("ansible", &["/usr/bin/ansible-playbook"]) else { return };

@@ -1,4 +1,4 @@
-//! The quick trials with real servers. `scripts/soak trials` plays the others.
+//! The two tutorials, with real servers. `.ci/run` and `scripts/soak trials` play the other trials.
 
 use std::path::Path;
 use std::process::Command;
@@ -8,12 +8,21 @@ use crate::skip::skip;
 const CANNOT_RUN: i32 = 77;
 
 #[test]
-fn the_quick_trials_pass() {
+fn the_tutorial_for_postgres_runs_as_printed() {
+    play("tutorial/postgres");
+}
+
+#[test]
+fn the_tutorial_for_a_service_of_your_own_runs_as_printed() {
+    play("tutorial/own-service");
+}
+
+fn play(trial: &str) {
     if !Path::new("/usr/bin/python3").exists() {
         return skip("python3 is not installed");
     }
     let output = Command::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scripts/trials"))
-        .args(["--suite", "test", "--jobs", "2", "--binary", env!("CARGO_BIN_EXE_baton")])
+        .args([trial, "--binary", env!("CARGO_BIN_EXE_baton")])
         .output()
         .expect("the script runs");
     let (verdict, log) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
