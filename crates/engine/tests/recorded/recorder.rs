@@ -1,9 +1,17 @@
 //! Writes the logs of a release. `scripts/record-release` runs this as a test in a copy of that release, after the tests of
-//! `datasets`.
+//! `datasets`. The other modules come from the tests of its engine and its pilot.
 
+mod agent;
+mod canary;
 mod datasets;
+mod faults;
+mod hints;
+mod keeper;
+mod laws;
 mod log;
 mod script;
+mod server;
+mod world;
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -13,7 +21,9 @@ use baton_engine::tape::{TAPES, Tape};
 use baton_engine::{Batch, Command, State};
 use baton_plan::stored::NEWEST;
 
+use self::faults::Fault;
 use self::log::{Entry, Log, Stored, decode, encode, new_events};
+use self::world::{Setting, TICK_MS, World};
 
 const SEEDS: u64 = 12;
 
@@ -29,17 +39,27 @@ fn record() {
             drop(baton_sim::play(&baton_sim::generate(seed), None, false))
         });
     }
+    for setting in Setting::ALL {
+        for seed in 0..SEEDS {
+            capture(format!("pilot/{setting:?}/{seed}"), move || play_story(setting, seed));
+        }
+    }
     let captured = std::mem::take(&mut *TAPES.lock().unwrap());
     let commit = env::var("COMMIT").unwrap();
     let mut logs = Vec::new();
     for (source, mut tapes) in captured {
         tapes.dedup();
+        // A story tries each suggested command on a copy of the state, and that begins another tape.
+        let is_story = source.starts_with("pilot/");
+        if is_story {
+            tapes.drain(..tapes.len() - 1);
+        }
         for (number, tape) in (1..).zip(&tapes) {
             let suffix = if number == 1 { String::new() } else { format!(".{number}") };
             let name = format!("{commit}/{}{suffix}", source.replace("::", "/"));
             let version = tape.0.iter().map(|entry| entry.0).min().unwrap();
             logs.push(apply(name.clone(), tape, version, None));
-            if version == NEWEST {
+            if version == NEWEST && !is_story {
                 let older = NEWEST - 1;
                 logs.push(apply(format!("{name}@{older}"), tape, older, None));
                 logs.push(apply(format!("{name}@{older}-{NEWEST}"), tape, older, Some(tape.0.len() / 2)));
@@ -48,6 +68,22 @@ fn record() {
     }
     println!("{} logs", logs.len());
     fs::write("logs", encode(NEWEST, &Stored(logs)).0).unwrap();
+}
+
+/// Six random faults strike a managed service, and then it recovers.
+fn play_story(setting: Setting, seed: u64) {
+    let faults = Vec::from_iter(Fault::all(setting));
+    let mut world = World::new(setting, &baton_pilot::ROWS);
+    let mut chance = fastrand::Rng::with_seed(seed + SEEDS * setting as u64);
+    while world.story.len() < 6 {
+        let mut next = world.clone();
+        if next.strike(faults[chance.usize(..faults.len())]) {
+            world = next;
+            world.wait(chance.u64(0..50) * TICK_MS);
+        }
+    }
+    world.judge_progress();
+    world.propose(Command::Tick);
 }
 
 fn capture(name: String, play: impl FnOnce() + Send + 'static) {
