@@ -8,18 +8,26 @@
 //! | `history` | the positions of the writer, and what a copy would lose |
 //! | `state` | the record of one service |
 //! | `share` | the traffic of a side of an active-active service |
-//! | `changes` | who the writer is, and whose data counts |
+//! | `answers` | what an answer of `status` proves: who the writer is, and whose data counts |
+//! | `changes` | what files, runs and people change in the record |
+//! | `topology` | the kinds of managed services |
+//! | `next` | the step with which a person continues |
 //! | `orders` | what the pilot and people can ask for |
 
+mod answers;
 mod changes;
 mod history;
+mod next;
 mod orders;
 mod share;
 mod state;
 mod status;
+mod topology;
 
+pub use next::Next;
 pub use orders::{Health, Order, Question, Report, Wish};
 pub use share::{FULL_SHARE, Share, Traffic};
-pub(crate) use state::Acceptance;
-pub use state::{EndedTask, ManagedState, SideState, Standing, Task};
+pub(crate) use state::{Acceptance, ShareChange};
+pub use state::{EndedTask, ManagedState, Pause, SideState, Standing, StatusFailure, Task};
 pub use status::{Commits, Role, Status};
+pub use topology::Topology;

@@ -2,9 +2,10 @@
 
 use baton_engine::State;
 use baton_engine::clients::{CanaryFailure, CanaryResult, Clients};
+use baton_engine::managed::Next;
 use baton_plan::canary::Canary;
 
-use crate::problems::{Finding, PATIENCE_MS, finding};
+use crate::finding::{Finding, PATIENCE_MS, finding};
 
 /// For how long an unannounced loss is a problem.
 const LOSS_NOTICE_MS: u64 = 600_000;
@@ -97,12 +98,12 @@ impl<'a> Results<'a> {
             };
             let needs_person =
                 (has_worked || !self.has_success()) && now_ms >= failure.since_ms.max(from_ms) + PATIENCE_MS;
-            finding(needs_person, text, format!("baton service show {name}"))
+            finding(needs_person, text, Next::Show(name))
         };
         let relapses = self.record.keeps_relapsing(now_ms).then(|| {
             let text =
                 format!("{name} was down three times in two minutes, and came back by itself each time");
-            finding(true, text, format!("baton service show {name}"))
+            finding(true, text, Next::Show(name))
         });
         self.failures().map(of_failure).chain(relapses).collect()
     }
@@ -120,7 +121,7 @@ impl<'a> Results<'a> {
             let text = format!(
                 "{name} lacks {missing} of the writes that it had confirmed to its canary, although Baton expected no loss. A server had not kept them on its disk, or has got older data"
             );
-            finding(true, text, format!("baton service show {name}"))
+            finding(true, text, Next::Show(name))
         })
     }
 
@@ -129,6 +130,6 @@ impl<'a> Results<'a> {
         let has_agent = |region: &&String| state.agents.has_live_in(region);
         let absent = self.file?.from.iter().find(|region| !has_agent(region))?;
         let text = format!("{absent} has no agent that could send the canary of {}", self.name);
-        Some(finding(false, text, "baton agent list"))
+        Some(finding(false, text, Next::ListAgents))
     }
 }

@@ -95,7 +95,7 @@ pub fn client_news(
         // A success between two faults does not end the outage, and neither does a failure from before the repair.
         let repaired_ms = match &judged {
             Judged::Managed(facts) => outage.found_ms.max(facts.settled_ms()),
-            Judged::Handwritten(_) => outage.found_ms,
+            Judged::ActiveActive(_) | Judged::Handwritten(_) => outage.found_ms,
         };
         let has_seen_the_end = |sample: &Sample| {
             sample.trace.has_succeeded_since(repaired_ms)

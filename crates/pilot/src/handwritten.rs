@@ -1,12 +1,12 @@
 //! What is wrong with a service whose plans people have written. It gets a health and advice, and no orders.
 
 use baton_engine::command::{MoveRequest, MoveResult, ServiceMove};
-use baton_engine::managed::Health;
+use baton_engine::managed::{Health, Next};
 use baton_engine::{RegionStatus, ServiceStatus, State};
 use baton_plan::shell::quoted;
 
 use crate::canary::Results;
-use crate::problems::{Finding, finding, format_outage};
+use crate::finding::{Finding, finding, format_outage};
 
 const START_BY_HAND: &str = "If you start it by hand, record that";
 
@@ -68,7 +68,7 @@ impl Handwritten<'_> {
             status.problems.into_iter().filter(|problem| Some(problem) != own.as_ref()).map(|problem| {
                 Finding {
                     region: problem.region,
-                    ..finding(is_reported && !is_told, problem.what, problem.next)
+                    ..finding(is_reported && !is_told, problem.what, Next::Command(problem.next))
                 }
             });
         let canary =
@@ -88,7 +88,7 @@ impl Handwritten<'_> {
         };
         if let Some(run) = state.run_changing(name) {
             let verb = if run.calls_person() { "waits for a person" } else { "is changing it" };
-            let next = format!("baton run show {}", run.id);
+            let next = Next::ShowRun(&run.id);
             return Some(finding(run.calls_person(), format!("{text}. {} {verb}", run.id), next));
         }
         let is_lost = |side: &&RegionStatus| {
@@ -96,11 +96,11 @@ impl Handwritten<'_> {
         };
         let lost = status.regions.iter().find(is_lost).map(|side| side.region.as_str());
         let (outlook, next) = match lost {
-            _ if health == Health::Serving => return Some(finding(false, text, "baton agent list")),
+            _ if health == Health::Serving => return Some(finding(false, text, Next::ListAgents)),
             Some(region) => self.way_out(region),
             // The problem of the side that is in doubt has the remedy.
             None if health == Health::Unknown && !status.problems.is_empty() => return None,
-            None => (START_BY_HAND.to_owned(), self.record_as_active("REGION")),
+            None => (START_BY_HAND.to_owned(), self.record_as_active()),
         };
         let needs_person =
             health != Health::Paused && (state.has_reported_outage(name) || !state.awaits_trigger(name));
@@ -110,12 +110,12 @@ impl Handwritten<'_> {
         })
     }
 
-    fn record_as_active(&self, region: &str) -> String {
-        format!("baton service set {} {region} active --reason \"…\"", self.name)
+    fn record_as_active(&self) -> Next<'_> {
+        Next::DeclareActive(self.name, "REGION")
     }
 
     /// What could take the service out of a region, and the command for that.
-    fn way_out(&self, region: &str) -> (String, String) {
+    fn way_out(&self, region: &str) -> (String, Next<'_>) {
         let (state, name) = (self.state, self.name);
         let wanted =
             MoveRequest { services: vec![name.into()], from: Some(region.into()), ..MoveRequest::default() };
@@ -123,10 +123,13 @@ impl Handwritten<'_> {
         match state.plan_moves(&wanted).unwrap_or_default().pop() {
             Some(ServiceMove { result: MoveResult::Planned, to: Some(to), .. }) => {
                 let mode = if state.serves_in(name, region) { " --mode ungraceful" } else { "" };
-                (format!("{to} could take over"), format!("baton service move {name} --from {region}{mode}"))
+                (
+                    format!("{to} could take over"),
+                    Next::Command(format!("{}{mode}", Next::Leave(name, region))),
+                )
             }
             Some(ServiceMove { result: MoveResult::Refused(why), .. }) if has_move_plan => {
-                (format!("It cannot move: {why}. {START_BY_HAND}"), self.record_as_active("REGION"))
+                (format!("It cannot move: {why}. {START_BY_HAND}"), self.record_as_active())
             }
             _ => match state.recovery_of(name, region).filter(|_| !has_move_plan) {
                 Some(recovery) => {
@@ -135,9 +138,9 @@ impl Handwritten<'_> {
                         .iter()
                         .map(|(key, value)| format!(" --param {}", quoted(&format!("{key}={value}"))));
                     let next = format!("baton run start {}{}", recovery.plan, String::from_iter(params));
-                    (format!("The plan {} would move it", recovery.plan), next)
+                    (format!("The plan {} would move it", recovery.plan), Next::Command(next))
                 }
-                None => (format!("No plan would move it. {START_BY_HAND}"), self.record_as_active("REGION")),
+                None => (format!("No plan would move it. {START_BY_HAND}"), self.record_as_active()),
             },
         }
     }

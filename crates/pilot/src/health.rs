@@ -1,23 +1,26 @@
 //! The health of a service, whether Baton manages it or not.
 
-use baton_engine::managed::{Commits, Health};
+use baton_engine::managed::{Health, Topology};
 use baton_engine::{Stamp, State};
 
 use crate::canary::Results;
 use crate::facts::Facts;
 use crate::handwritten::Handwritten;
-use crate::problems::{self, Finding};
+use crate::problems::outage;
 use crate::traffic;
 
 /// A service at one time.
 pub(crate) enum Judged<'a> {
+    /// It has one writer.
     Managed(Facts<'a>),
+    ActiveActive(Facts<'a>),
     Handwritten(Handwritten<'a>),
 }
 
 impl<'a> Judged<'a> {
     pub(crate) fn of(state: &'a State, name: &'a str, now: Stamp) -> Option<Judged<'a>> {
         Some(match Facts::of(state, name, now) {
+            Some(facts) if facts.service.topology == Topology::ActiveActive => Judged::ActiveActive(facts),
             Some(facts) => Judged::Managed(facts),
             None => Judged::Handwritten(Handwritten {
                 state,
@@ -31,7 +34,9 @@ impl<'a> Judged<'a> {
     /// Its health, if it has no problem.
     pub(crate) fn health(&self) -> Health {
         match self {
-            Judged::Managed(facts) if facts.service.record.pause.is_some() => Health::Paused,
+            Judged::Managed(facts) | Judged::ActiveActive(facts) if facts.service.record.pause.is_some() => {
+                Health::Paused
+            }
             _ => self.health_for_clients(),
         }
     }
@@ -39,11 +44,8 @@ impl<'a> Judged<'a> {
     /// The same, but a pause does not hide whether it serves.
     pub(crate) fn health_for_clients(&self) -> Health {
         let serves = match self {
-            Judged::Managed(facts) if facts.service.file.is_active_active() => traffic::serves(facts),
-            Judged::Managed(facts) if facts.commits() == Some(Commits::Blocked) || facts.fails_clients() => {
-                Some(false)
-            }
-            Judged::Managed(facts) => facts.serves().or(facts.canary.has_success().then_some(true)),
+            Judged::ActiveActive(facts) => traffic::serves(facts),
+            Judged::Managed(facts) => facts.condition.serves().or(facts.canary.has_success().then_some(true)),
             Judged::Handwritten(one) => return one.health(),
         };
         serves.map_or(Health::Unknown, |serves| if serves { Health::Serving } else { Health::Down })
@@ -52,17 +54,9 @@ impl<'a> Judged<'a> {
     /// Why it is down, in a few words.
     pub(crate) fn cause(&self) -> String {
         match self {
-            Judged::Managed(facts) if facts.service.file.is_active_active() => traffic::cause(facts),
-            Judged::Managed(facts) => problems::cause(facts),
+            Judged::ActiveActive(facts) => traffic::cause(facts),
+            Judged::Managed(facts) => outage::cause(facts),
             Judged::Handwritten(one) => one.cause(),
-        }
-    }
-
-    /// What is wrong, the most urgent first.
-    pub(crate) fn findings(&self) -> Vec<Finding> {
-        match self {
-            Judged::Managed(facts) => problems::find(facts),
-            Judged::Handwritten(one) => one.findings(),
         }
     }
 }

@@ -4,8 +4,10 @@
 //!
 //! | question | file |
 //! |---|---|
-//! | What does Baton do next? | `table` |
-//! | Does the service serve? Which side could take over? When is a run due again? | `facts` |
+//! | What does Baton do next? | `table`; `verdict` has the reasons |
+//! | Does the writer serve? | `condition` |
+//! | Which side could take over, or why can none? | `takeover` |
+//! | What is known of the sides, of the runs, and of the services that it needs? | `facts`, `runs`, `needs` |
 //! | How healthy is a service? What do the results of its canary mean? | `health`, `canary` |
 //! | Who sends the canary? When does an outage begin and end? | `clients` |
 //! | What is wrong, and when does that call a person? | `problems`; `handwritten` for services with plans of their own |
@@ -15,22 +17,28 @@
 
 mod canary;
 mod clients;
+mod condition;
 mod facts;
+mod finding;
 mod handwritten;
 mod health;
+mod needs;
 mod problems;
+mod runs;
 mod table;
+mod takeover;
 mod traffic;
+mod verdict;
 mod watch;
 mod work;
 
-use baton_engine::managed::{Health, Order, Question, Report};
+use baton_engine::managed::{Health, Order, Question, Report, Topology};
 use baton_engine::readiness::Problem;
 use baton_engine::{Stamp, State};
 
 pub use crate::clients::{Sample, client_news, lapse_news, senders};
+pub use crate::condition::HANG_LOSS_MS;
 use crate::facts::Facts;
-pub use crate::facts::HANG_LOSS_MS;
 use crate::health::Judged;
 pub use crate::table::{ROWS, Row};
 pub use crate::traffic::{TRAFFIC_ROWS, risks_of_draining};
@@ -55,15 +63,34 @@ pub struct Decision {
 
 /// Judges a service. `None` if it is not registered.
 pub fn decide(state: &State, name: &str, now: Stamp) -> Option<Decision> {
-    let is_active_active =
-        state.service(name)?.0.managed.as_ref().is_some_and(|file| file.is_active_active());
-    decide_by(if is_active_active { &TRAFFIC_ROWS } else { &ROWS }, state, name, now)
+    decide_by(rows_of(state, name)?, state, name, now)
+}
+
+fn rows_of(state: &State, name: &str) -> Option<&'static [Row]> {
+    Some(if Topology::of(state.service(name)?.0) == Some(Topology::ActiveActive) {
+        &TRAFFIC_ROWS
+    } else {
+        &ROWS
+    })
+}
+
+/// One line with the rows that apply to a managed service, and their reasons.
+pub fn explain(state: &State, name: &str, now: Stamp) -> Option<String> {
+    let rulings = table::consult(rows_of(state, name)?, &Facts::of(state, name, now)?);
+    Some(Vec::from_iter(rulings.iter().map(ToString::to_string)).join("; "))
 }
 
 /// The same with other rows, so that a search can show why each row is needed.
 pub fn decide_by(rows: &[Row], state: &State, name: &str, now: Stamp) -> Option<Decision> {
     let judged = Judged::of(state, name, now)?;
-    let (health, mut findings) = (judged.health(), judged.findings());
+    let health = judged.health();
+    let (mut findings, rulings) = match &judged {
+        Judged::Managed(facts) | Judged::ActiveActive(facts) => {
+            let rulings = table::consult(rows, facts);
+            (problems::find(facts, rulings[0].why), rulings)
+        }
+        Judged::Handwritten(one) => (one.findings(), Vec::new()),
+    };
     let question = findings.iter().find(|one| one.needs_person).map(|one| one.question.clone());
     // No older question may hide an outage.
     let outages = findings.len().min(usize::from(health == Health::Down));
@@ -76,9 +103,8 @@ pub fn decide_by(rows: &[Row], state: &State, name: &str, now: Stamp) -> Option<
         Health::Serving if !problems.is_empty() => Health::Degraded,
         health => health,
     };
-    let mut orders = Vec::new();
-    if let Judged::Managed(facts) = &judged {
-        orders = table::orders(rows, facts);
+    let mut orders = Vec::from_iter(rulings.into_iter().flat_map(|ruling| ruling.orders));
+    if let Judged::Managed(facts) | Judged::ActiveActive(facts) = &judged {
         orders.extend(report(facts, health, question.as_ref()).map(Order::Report));
     }
     let outage = state.service(name)?.1.clients().open_outage().map(|outage| outage.began_wall_ms);

@@ -1,6 +1,6 @@
 //! What the leader observes for the pilot: when it asks `status`, and whether the permit may run out.
 
-use baton_engine::managed::{Role, Standing};
+use baton_engine::managed::{Role, Standing, Topology};
 use baton_engine::{Stamp, State};
 
 use crate::facts::Facts;
@@ -12,38 +12,47 @@ const QUICK_FOR_MS: u64 = 10_000;
 /// The sides whose `status` should be asked now.
 pub fn due_sides<'a>(state: &'a State, name: &str, now: Stamp) -> Vec<&'a str> {
     let Some(facts) = Facts::of(state, name, now) else { return Vec::new() };
-    let (service, record) = (&facts.service, facts.service.record);
-    let changes =
-        record.sides.values().map(|side| side.since_ms).chain(record.down_since.map(|since| since.time_ms));
-    let is_settled = facts.is_sound()
-        && facts.moving().is_none()
-        && service.lease.is_none_or(|lease| lease.timer_ms().is_some());
-    // A verb that keeps failing must not keep the hosts busy.
-    let is_repeating =
-        record.ended.back().is_some_and(|last| facts.streak(last.task.job, &last.task.side).len() > 2);
-    let is_quick = !is_settled
-        && !service.file.is_active_active()
-        && (!is_repeating || facts.moving().is_some())
-        && changes.max().is_some_and(|ms| facts.now_ms < ms + QUICK_FOR_MS);
-    // A lost region must not make the hosts of all its services busy.
-    let has_news = |region: &str| match service.has_agent(facts.writer) {
-        true => !facts.is_sound() || facts.others().any(|other| service.has_agent(other)),
-        false => {
-            facts.writer.is_empty()
-                || service.obstacle(region).is_some()
-                || !facts.has_data() && facts.moving().is_some()
-        }
-    };
+    let (service, is_hurried) = (&facts.service, is_hurried(&facts));
     let is_due = |region: &&str| {
         let side = facts.side(region);
-        let due_ms = match is_quick && side.failure.is_none() && has_news(region) {
-            _ if !side.is_current() => side.changed_ms + 1,
-            true => side.answered_ms + QUICK_INTERVAL_MS,
-            false => (side.asked_ms + service.file.interval_ms).max(side.answered_ms + QUICK_INTERVAL_MS),
+        let due_ms = if !side.is_current() {
+            side.changed_ms + 1
+        } else if is_hurried && side.failure.is_none() && may_have_news(&facts, region) {
+            side.answered_ms + QUICK_INTERVAL_MS
+        } else {
+            (side.asked_ms + service.file.interval_ms).max(side.answered_ms + QUICK_INTERVAL_MS)
         };
         facts.now_ms >= due_ms && !side.is_hidden() && service.asked_agent(region).is_some()
     };
     facts.regions().filter(is_due).collect()
+}
+
+/// Whether something has just changed, and clients may be waiting.
+fn is_hurried(facts: &Facts<'_>) -> bool {
+    let (service, record) = (&facts.service, facts.service.record);
+    let mut changes =
+        record.sides.values().map(|side| side.since_ms).chain(record.down_since.map(|since| since.time_ms));
+    if service.topology == Topology::ActiveActive || changes.all(|ms| facts.now_ms >= ms + QUICK_FOR_MS) {
+        return false;
+    }
+    if facts.moving().is_some() {
+        return true;
+    }
+    let is_settled = facts.is_sound() && service.lease.is_none_or(|lease| lease.timer_ms().is_some());
+    // A verb that keeps failing must not keep the hosts busy.
+    let is_repeating =
+        record.ended.back().is_some_and(|last| facts.streak(last.task.job, &last.task.side).len() > 2);
+    !is_settled && !is_repeating
+}
+
+/// A lost region must not make the hosts of all its services busy.
+fn may_have_news(facts: &Facts<'_>, region: &str) -> bool {
+    let service = &facts.service;
+    if service.has_agent(facts.writer) {
+        return !facts.is_sound() || facts.others().any(|other| service.has_agent(other));
+    }
+    let is_starting = !facts.has_data() && facts.moving().is_some();
+    !facts.has_writer() || service.obstacle(region).is_some() || is_starting
 }
 
 /// Whether a side could take over without a person, apart from its keeper. Only then may the writer's permit run out.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use baton_engine::command::{AgentInstance, AttemptResult, Join, MoveRequest, Request};
 use baton_engine::effect::{AgentAction, Assignment, Call};
-use baton_engine::managed::{Health, Status};
+use baton_engine::managed::{Health, Status, Topology};
 use baton_engine::step::Outcome;
 use baton_engine::{Batch, Command, Effect, Stamp, State, invariants};
 use baton_pilot::{Row, TRAFFIC_ROWS};
@@ -221,7 +221,8 @@ impl Shop {
             ("requests", requests.to_string()),
             ("errors", (requests * errors / 100).to_string()),
         ];
-        Status::parse_traffic(&outputs.map(|(name, value)| (name.to_owned(), value)).into()).unwrap()
+        Status::parse(&outputs.map(|(name, value)| (name.to_owned(), value)).into(), Topology::ActiveActive)
+            .unwrap()
     }
 
     fn lead(&mut self) {

@@ -7,7 +7,7 @@ use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use baton_engine::command::Request;
-use baton_engine::managed::{Health, Role, Status};
+use baton_engine::managed::{Health, Role, Status, Topology};
 use baton_engine::{Batch, Command, Stamp, State, invariants};
 use baton_lease::{Answers, Leader};
 use baton_pilot::{Decision, Row};
@@ -358,6 +358,10 @@ impl World {
                 .for_each(|side| self.ask_status(name, side));
             let decision =
                 baton_pilot::decide_by(self.rows, &self.state, name, self.now()).expect("a service");
+            if self.diary.is_some() {
+                let line = baton_pilot::explain(&self.state, name, self.now()).expect("a service");
+                self.note(|| format!("{name}: {line}"));
+            }
             self.judge_hints(&decision, earlier.get(self.decisions.len()));
             if !decision.orders.is_empty() {
                 self.judge_orders(name, &decision.orders);
@@ -400,10 +404,10 @@ impl World {
                     "role".into(),
                     if *has_application { "primary" } else { "stopped" }.into(),
                 )]),
-                false,
+                Topology::Stateless,
             ),
             _ if server.hangs => Err("it has timed out".into()),
-            _ => Status::parse(&outputs, true),
+            _ => Status::parse(&outputs, Topology::Replicated),
         };
         self.propose(Command::RecordStatus {
             service: name.into(),

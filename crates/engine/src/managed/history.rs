@@ -17,12 +17,26 @@ pub(crate) struct History {
     pub(super) lineage: Option<String>,
     /// Oldest first.
     marks: Vec<Mark>,
-    /// The highest position that a copy has shown, or the writer at its beginning, and since when Baton has known it.
-    copied: (u64, u64),
+    /// The highest position that a copy has shown, or the writer at its beginning.
+    copied: u64,
+    /// Since when Baton has known that position.
+    copied_ms: u64,
     /// The highest position that each copy has shown, by region.
     shown: BTreeMap<String, u64>,
-    /// Each commit after this position has waited for one of these copies.
-    synchronous: Option<(u64, BTreeSet<String>)>,
+    synchronous: Option<Claim>,
+}
+
+/// By the writer's `status`, each commit after a position has waited for one of these copies.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Claim {
+    from: u64,
+    copies: BTreeSet<String>,
+}
+
+impl Claim {
+    pub(super) fn new(from: u64, copies: BTreeSet<String>) -> Claim {
+        Claim { from, copies }
+    }
 }
 
 /// The writer had this position at least from `first` to `last`.
@@ -48,19 +62,22 @@ impl History {
     pub(super) fn of(status: Option<&Status>) -> History {
         let (lineage, position) =
             status.map(|status| (status.lineage.clone(), status.position)).unwrap_or_default();
-        History { lineage, copied: (position.unwrap_or(0), 0), ..History::default() }
+        History { lineage, copied: position.unwrap_or(0), ..History::default() }
     }
 
     /// The least position that a writer with all of its data reports, if it is asked at this time.
     pub(super) fn floor(&self, asked_ms: u64) -> u64 {
-        let (copied, known_ms) = self.copied;
-        self.marks.last().map_or(0, |mark| mark.position).max(if known_ms < asked_ms { copied } else { 0 })
+        self.marks.last().map_or(0, |mark| mark.position).max(if self.copied_ms < asked_ms {
+            self.copied
+        } else {
+            0
+        })
     }
 
     pub(super) fn note_copy(&mut self, region: &str, position: u64, now_ms: u64) {
         self.shown.insert(region.to_owned(), position.max(self.shown(region)));
-        if position > self.copied.0 {
-            self.copied = (position, now_ms);
+        if position > self.copied {
+            (self.copied, self.copied_ms) = (position, now_ms);
         }
     }
 
@@ -105,20 +122,20 @@ impl History {
     }
 
     /// Notes the copies for which commits wait from this position on. Other copies begin another record.
-    pub(super) fn note_awaited(&mut self, awaited: Option<(u64, BTreeSet<String>)>) {
-        if self.awaited() != awaited.as_ref().map(|(_, copies)| copies) {
+    pub(super) fn note_awaited(&mut self, awaited: Option<Claim>) {
+        if self.awaited() != awaited.as_ref().map(|claim| &claim.copies) {
             self.synchronous = awaited;
         }
     }
 
     pub(crate) fn awaited(&self) -> Option<&BTreeSet<String>> {
-        self.synchronous.as_ref().map(|(_, copies)| copies)
+        self.synchronous.as_ref().map(|claim| &claim.copies)
     }
 
     /// The position that includes every commit which these copies have confirmed, as far as they have shown.
     pub(crate) fn confirmed_by<'a>(&self, copies: impl Iterator<Item = &'a str>) -> Option<u64> {
-        let (from, _) = self.synchronous.as_ref()?;
-        Some(copies.map(|region| self.shown(region)).fold(*from, u64::max))
+        let from = self.synchronous.as_ref()?.from;
+        Some(copies.map(|region| self.shown(region)).fold(from, u64::max))
     }
 
     /// The time of writes that a side at this position lacks at most, if the writer takes none after `end`.
@@ -127,7 +144,7 @@ impl History {
         let is_idle = newest.last.time_ms >= end.time_ms && newest.first.time_ms < end.time_ms;
         let loss_ms = between(had.last, if is_idle { newest.first } else { end });
         // A copy has shown writes that this side lacks.
-        Some(loss_ms.max(u64::from(position < self.copied.0)))
+        Some(loss_ms.max(u64::from(position < self.copied)))
     }
 }
 

@@ -85,6 +85,8 @@ impl Share {
 
     pub(crate) fn judge(&mut self, symptom: Option<&String>, now_ms: u64) {
         (self.is_sick, self.judged_ms) = (symptom.is_some(), now_ms);
-        symptom.inspect(|symptom| self.symptom.clone_from(symptom));
+        if let Some(symptom) = symptom {
+            self.symptom.clone_from(symptom);
+        }
     }
 }

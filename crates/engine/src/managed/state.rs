@@ -34,7 +34,7 @@ pub struct ManagedState {
     /// The side for which `route` has last succeeded, unless another attempt has ended since.
     pub routed: Option<String>,
     /// Who has paused it, and why.
-    pub pause: Option<(String, String)>,
+    pub pause: Option<Pause>,
     /// The health that the pilot has last reported.
     pub health: Health,
     /// When it was first found down, unless it has served since.
@@ -45,8 +45,36 @@ pub struct ManagedState {
     pub is_asking: bool,
     /// Until when it last needed a person. The largest number while the question of a page is open.
     pub(super) asked_until_ms: u64,
-    /// The commands that the pages of that time have named, each with whether the service served then.
-    pub(super) paged: BTreeSet<(String, bool)>,
+    /// The pages of that time.
+    pub(super) paged: BTreeSet<Page>,
+}
+
+/// A person's pause.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Pause {
+    /// The person.
+    pub operator: String,
+    /// It may be empty.
+    pub reason: String,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct Page {
+    /// The command that it has named.
+    pub(super) next: String,
+    /// The service served at that time.
+    pub(super) has_served: bool,
+}
+
+/// The calls of `status` that have failed since its last answer.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct StatusFailure {
+    /// Why the last one has failed.
+    pub why: String,
+    /// When the first one failed.
+    pub since_ms: u64,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -77,7 +105,7 @@ pub struct SideState {
     /// See `asked_ms`.
     pub answered_ms: u64,
     /// Why `status` has failed since the last answer, and since when.
-    pub failure: Option<(String, u64)>,
+    pub failure: Option<StatusFailure>,
     /// A role that was asked for until this time decides nothing.
     pub changed_ms: u64,
     /// The attempts that have begun and may still act, by token.
@@ -133,8 +161,14 @@ pub struct Task {
     pub(crate) loss_ms: Option<Option<u64>>,
     /// The copies for which `synchronize` lets commits wait.
     pub(crate) copies: Vec<String>,
-    /// The share that `drain` or `admit` gives its side, and the agent that runs the command.
-    pub(crate) share: Option<(u8, String)>,
+    pub(crate) share: Option<ShareChange>,
+}
+
+/// The share that `drain` or `admit` gives its side, and the agent that runs the command.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ShareChange {
+    pub(crate) percent: u8,
+    pub(crate) agent: String,
 }
 
 impl Task {
@@ -192,6 +226,11 @@ impl SideState {
         self.standing == Standing::Diverged && !self.may_discard
     }
 
+    /// Until when its `status` has answered.
+    pub fn heard_ms(&self) -> u64 {
+        self.failure.as_ref().map_or(self.answered_ms.max(self.changed_ms), |failure| failure.since_ms)
+    }
+
     /// Its position in its last answer.
     pub fn position(&self) -> Option<u64> {
         self.status.as_ref()?.position
@@ -210,8 +249,7 @@ impl ManagedState {
 
     /// Whether people were called with the command of this question. An outage calls them once more.
     pub fn has_paged(&self, question: &Question, health: Health, now_ms: u64) -> bool {
-        let covers =
-            |(next, has_served): &(String, bool)| *next == question.next && (!has_served || health.serves());
+        let covers = |page: &Page| page.next == question.next && (!page.has_served || health.serves());
         self.remembers_pages(now_ms) && self.paged.iter().any(covers)
     }
 

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
 use crate::managed::share::{FULL_SHARE, Traffic};
+use crate::managed::topology::Topology;
 
 const MAX_WARNING_CHARS: usize = 300;
 const MAX_LINEAGE_BYTES: usize = 200;
@@ -100,11 +101,19 @@ fn wrong_output(outputs: &Outputs, name: &str, wanted: &str) -> String {
 }
 
 impl Status {
-    /// Reads the outputs of `status` of an active-active service. Without `role`, the side counts as running.
+    /// Reads the outputs of `status`.
     ///
     /// # Errors
     /// What is wrong with them.
-    pub fn parse_traffic(outputs: &Outputs) -> Result<Status, String> {
+    pub fn parse(outputs: &Outputs, topology: Topology) -> Result<Status, String> {
+        match topology {
+            Topology::ActiveActive => Status::parse_traffic(outputs),
+            _ => Status::parse_server(outputs, topology == Topology::Replicated),
+        }
+    }
+
+    /// Without `role`, the side counts as running.
+    fn parse_traffic(outputs: &Outputs) -> Result<Status, String> {
         let percent = |text: &str| text.trim().parse().ok().filter(|percent| *percent <= FULL_SHARE);
         let shares = output(outputs, "share").and_then(|text| text.split(',').map(percent).collect());
         let count = |name: &str| {
@@ -120,15 +129,11 @@ impl Status {
             errors,
         };
         let role = output(outputs, "role").unwrap_or(Role::Primary.word());
-        let status = Status::parse(&Outputs::from([("role".to_owned(), role.to_owned())]), false)?;
+        let status = Status::parse_server(&Outputs::from([("role".to_owned(), role.to_owned())]), false)?;
         Ok(Status { traffic: Some(Box::new(traffic)), warning: warning(outputs), ..status })
     }
 
-    /// Reads the outputs of `status`.
-    ///
-    /// # Errors
-    /// What is wrong with them.
-    pub fn parse(outputs: &BTreeMap<String, String>, has_data: bool) -> Result<Status, String> {
+    fn parse_server(outputs: &Outputs, has_data: bool) -> Result<Status, String> {
         let (get, wrong) = (|name| output(outputs, name), |name, wanted| wrong_output(outputs, name, wanted));
         let role = [Role::Primary, Role::Standby, Role::Starting, Role::Stopped]
             .into_iter()

@@ -29,13 +29,8 @@ impl Script {
     /// `status SERVICE REGION OUTPUT=VALUE…`. It takes a tenth of a second, because an answer counts only after the last change.
     pub(super) fn record_status(&mut self, words: &[&str]) -> Command {
         self.time_ms += 100;
-        let file = self.state.managed(words[1], self.now()).expect("a managed service").file;
-        let outputs = pairs(&words[3..]);
-        let answer = if file.is_active_active() {
-            Status::parse_traffic(&outputs)
-        } else {
-            Status::parse(&outputs, file.has_data())
-        };
+        let service = self.state.managed(words[1], self.now()).expect("a managed service");
+        let answer = Status::parse(&pairs(&words[3..]), service.topology);
         Command::RecordStatus { service: words[1].into(), region: words[2].into(), asked: self.now(), answer }
     }
 

@@ -1,11 +1,11 @@
 //! Asks the sides of managed services for their `status`, and proposes what the pilot decides.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use baton_engine::effect::{Purpose, Query};
-use baton_engine::managed::{Order, Status};
+use baton_engine::managed::{Order, Status, Topology};
 use baton_engine::{Command, Stamp, State};
 use baton_plan::params::ParamScope;
 use baton_storage::log::random_id;
@@ -37,8 +37,6 @@ enum Subject {
         agent: String,
     },
 }
-/// Reads the outputs of `status`.
-type Reader = fn(&BTreeMap<String, String>) -> Result<Status, String>;
 
 /// Steers all managed services while this coordinator leads.
 pub(super) async fn follow(term: &Arc<LeaderTerm>) {
@@ -52,13 +50,12 @@ pub(super) async fn follow(term: &Arc<LeaderTerm>) {
         applied.borrow_and_update();
         let names = term.cluster.read(managed_names);
         for name in &names {
-            let (sides, orders) = term.cluster.read(|state| {
+            let (sides, steering) = term.cluster.read(|state| {
                 let sides = baton_pilot::due_sides(state, name, now).into_iter().filter_map(|region| {
                     let agent = state.managed(name, now)?.asked_agent(region)?;
                     Some((region.to_owned(), agent.join.instance.agent.clone()))
                 });
-                let orders = baton_pilot::decide(state, name, now).map(|decision| decision.orders);
-                (Vec::from_iter(sides), orders.zip(state.service(name).map(|(_, record)| record.generation)))
+                (Vec::from_iter(sides), decide(state, name, now))
             });
             for (region, agent) in sides {
                 let subject =
@@ -75,11 +72,11 @@ pub(super) async fn follow(term: &Arc<LeaderTerm>) {
             }
             let (term, name, subject) =
                 (Arc::clone(term), name.clone(), Subject::Orders { service: name.clone() });
-            if let Some((orders, generation)) = orders.filter(|(orders, _)| !orders.is_empty())
+            if let Some(steering) = steering
                 && busy.insert(subject.clone())
             {
                 tasks.spawn(async move {
-                    steer(&term, &name, generation, orders).await;
+                    steer(&term, &name, steering).await;
                     subject
                 });
             }
@@ -99,16 +96,31 @@ fn managed_names(state: &State) -> Vec<String> {
     managed.map(|service| service.about.name.clone()).collect()
 }
 
-async fn steer(term: &LeaderTerm, service: &str, generation: u64, orders: Vec<Order>) -> Option<()> {
-    let command = Command::Steer {
-        service: service.to_owned(),
-        generation,
-        orders: orders.clone(),
-        salt: random_id().ok()?,
-    };
+/// The pilot's orders for one generation of a service.
+struct Steering {
+    generation: u64,
+    orders: Vec<Order>,
+    why: String,
+}
+
+fn decide(state: &State, name: &str, now: Stamp) -> Option<Steering> {
+    let orders = baton_pilot::decide(state, name, now)?.orders;
+    if orders.is_empty() {
+        return None;
+    }
+    Some(Steering {
+        generation: state.service(name)?.1.generation,
+        orders,
+        why: baton_pilot::explain(state, name, now)?,
+    })
+}
+
+async fn steer(term: &LeaderTerm, service: &str, Steering { generation, orders, why }: Steering) {
+    let Ok(salt) = random_id() else { return };
+    let command = Command::Steer { service: service.to_owned(), generation, orders: orders.clone(), salt };
     match term.proposer.propose(command).await {
-        Ok(_) => tracing::info!(service, ?orders, "steers a service"),
-        Err(ProposeError::Rejected(baton_engine::Rejection::NotCurrent(_))) => return None,
+        Ok(_) => tracing::info!(service, ?orders, why, "steers a service"),
+        Err(ProposeError::Rejected(baton_engine::Rejection::NotCurrent(_))) => return,
         Err(ProposeError::NotLeader) => {}
         Err(error) => tracing::warn!(service, ?orders, %error, "cannot steer a service"),
     }
@@ -120,16 +132,15 @@ async fn steer(term: &LeaderTerm, service: &str, generation: u64, orders: Vec<Or
     {
         sleep(RETRY_INTERVAL).await;
     }
-    Some(())
 }
 
 /// `None` if the agent has not answered. The pilot notices that by the age of the last answer.
 async fn record_status(term: &LeaderTerm, service: &str, region: String, agent: &str) -> Option<()> {
     let asked = term.clock.now();
-    let (query, read) = term.cluster.read(|state| status_query(state, service, &region, agent, asked))?;
+    let (query, topology) = term.cluster.read(|state| status_query(state, service, &region, agent, asked))?;
     let answer = term.questions.query(Lane::Service, agent, &query).await.ok()?;
     let answer = match answer.exit_code {
-        _ if answer.succeeded => read(&answer.outputs),
+        _ if answer.succeeded => Status::parse(&answer.outputs, topology),
         Some(code) => Err(format!("it exited with code {code}: {}", answer.message)),
         None => Err(answer.message),
     };
@@ -137,17 +148,21 @@ async fn record_status(term: &LeaderTerm, service: &str, region: String, agent: 
     term.proposer.propose(command).await.ok().map(drop)
 }
 
-fn status_query(state: &State, name: &str, region: &str, agent: &str, now: Stamp) -> Option<(Query, Reader)> {
+fn status_query(
+    state: &State,
+    name: &str,
+    region: &str,
+    agent: &str,
+    now: Stamp,
+) -> Option<(Query, Topology)> {
     let service = state.managed(name, now)?;
     let (side, status) = (service.file.side(region)?, &service.file.status);
     let params = service.file.values(side, service.writer());
     let query = Query::new(&status.command, Purpose::Perform, status.timeout_ms, |text| {
         text.render(&ParamScope(&params))
     });
-    let read: Reader = match service.file {
-        file if file.is_active_active() => Status::parse_traffic,
-        file if file.has_data() => |outputs| Status::parse(outputs, true),
-        _ => |outputs| Status::parse(outputs, false),
-    };
-    Some((query.ok()?.with_params(params).with_region(&state.agents.by_name.get(agent)?.join.region), read))
+    Some((
+        query.ok()?.with_params(params).with_region(&state.agents.by_name.get(agent)?.join.region),
+        service.topology,
+    ))
 }

@@ -1,6 +1,6 @@
 //! What is wrong with an active-active service, and whether that needs a person.
 
-use baton_engine::managed::{FULL_SHARE, Role, Traffic};
+use baton_engine::managed::{FULL_SHARE, Next, Role, Topology, Traffic};
 use baton_engine::readiness::Problem;
 use baton_engine::services::Obstacle;
 use baton_engine::{Stamp, State};
@@ -10,10 +10,10 @@ use baton_plan::params::is_in_site;
 
 use super::side::{Side, Symptom, sides};
 use crate::facts::Facts;
-use crate::problems::{
-    Finding, PATIENCE_MS, finding, format_outage, keeps_failing, last_failure, show, status_failure,
-    unattended, warnings,
-};
+use crate::finding::{Finding, PATIENCE_MS, finding, format_outage};
+use crate::problems::risks::{unattended, warnings};
+use crate::problems::show;
+use crate::problems::verbs::{keeps_failing, last_failure, status_failure};
 
 /// A side that was drained this often within an hour calls a person, once.
 const MAX_DRAINS: usize = 3;
@@ -73,20 +73,20 @@ pub(crate) fn find(facts: &Facts<'_>) -> Vec<Finding> {
     all
 }
 
-/// The command that moves traffic `--to` or `--from` a side. It needs an agent, so that comes first.
-fn shift(Side { facts, region, .. }: Side<'_>, flag: &str) -> String {
+/// The step that moves traffic to or from a side. It needs an agent, so that comes first.
+fn shift<'a>(Side { facts, region, .. }: Side<'a>, step: fn(&'a str, &'a str) -> Next<'a>) -> Next<'a> {
     match facts.service.runner(region) {
-        Some(_) => format!("baton service move {} {flag} {region}", facts.service.name),
+        Some(_) => step(facts.service.name, region),
         None => facts.service.remedy(region, Obstacle::NoAgent),
     }
 }
 
-fn admit(side: Side<'_>) -> String {
-    shift(side, "--to")
+fn admit(side: Side<'_>) -> Next<'_> {
+    shift(side, Next::Enter)
 }
 
 /// The command that helps if no side can take over the traffic of a sick one.
-fn remedy(facts: &Facts<'_>) -> String {
+fn remedy<'a>(facts: &'a Facts<'a>) -> Next<'a> {
     let mut held = sides(facts).filter(|side| side.share.drained_by.is_some() || side.is_manual());
     held.find(|side| side.is_healthy()).map_or_else(|| show(facts), admit)
 }
@@ -132,7 +132,11 @@ fn share(side: Side<'_>) -> Option<Finding> {
                     let asks = side.is_sick() && !facts.service.file.is_automatic;
                     // Baton's own drain may only just have become possible.
                     let is_settled = |other: &str| other == region || facts.age_ms(other) >= PATIENCE_MS;
-                    finding(asks || is_late && facts.regions().all(is_settled), text, shift(side, "--from"))
+                    finding(
+                        asks || is_late && facts.regions().all(is_settled),
+                        text,
+                        shift(side, Next::Leave),
+                    )
                 }
                 false => finding(
                     is_late,
@@ -178,11 +182,9 @@ fn commands(side: Side<'_>) -> Option<Finding> {
         Some(finding(keeps_failing(facts, job, region), why, show(facts)))
     } else if !service.has_agent(region) {
         let own = facts.side(region);
-        let heard_ms =
-            own.failure.as_ref().map_or(own.answered_ms.max(own.changed_ms), |(_, since_ms)| *since_ms);
         let is_blind = !facts.regions().any(|region| service.has_agent(region))
-            && facts.now_ms >= heard_ms + PATIENCE_MS;
-        let failure = own.failure.as_ref().map(|(why, _)| format!(", and `status` fails: {why}"));
+            && facts.now_ms >= own.heard_ms() + PATIENCE_MS;
+        let failure = own.failure.as_ref().map(|failure| format!(", and `status` fails: {}", failure.why));
         Some(finding(
             is_blind,
             service.describe(region, Obstacle::NoAgent) + &failure.unwrap_or_default(),
@@ -197,21 +199,25 @@ fn commands(side: Side<'_>) -> Option<Finding> {
 
 /// What would keep an active-active service from serving without a site. `None` for other services.
 pub fn risks_of_draining(state: &State, name: &str, site: &str, now: Stamp) -> Option<Vec<Problem>> {
-    let facts = Facts::of(state, name, now).filter(|facts| facts.service.file.is_active_active())?;
+    let facts =
+        Facts::of(state, name, now).filter(|facts| facts.service.topology == Topology::ActiveActive)?;
     let is_left = |side: Side<'_>| {
         !is_in_site(site, side.region)
             && facts.service.has_agent(side.region)
             && (side.is_healthy() && facts.service.takes_traffic(side.region) || side.may_return())
     };
     let alone = (!sides(&facts).any(is_left)).then(|| {
-        Problem::new(format!("{name} has no healthy side outside {site} that has an agent"), remedy(&facts))
+        Problem::new(
+            format!("{name} has no healthy side outside {site} that has an agent"),
+            remedy(&facts).to_string(),
+        )
     });
     let paused = facts
         .service
         .record
         .pause
         .as_ref()
-        .map(|_| Problem::new(format!("{name} is paused"), format!("baton service resume {name}")));
+        .map(|_| Problem::new(format!("{name} is paused"), Next::Resume(name).to_string()));
     let others = unattended(&facts).into_iter().map(|one| Problem::new(one.question.text, one.question.next));
     Some(alone.into_iter().chain(paused).chain(others).collect())
 }

@@ -5,7 +5,8 @@ use baton_plan::managed::Job;
 
 use super::side::{Side, sides};
 use crate::facts::Facts;
-use crate::table::{Orders, Row, Rule};
+use crate::table::{Row, Rule};
+use crate::verdict::{Verdict, Why};
 
 /// The shares of a side that returns. Each but the last is watched for this long.
 const STAGES: [u8; 3] = [10, 50, FULL_SHARE];
@@ -21,38 +22,38 @@ pub const TRAFFIC_ROWS: [Row; 5] = [
 ];
 
 /// Gives a share to the first side that needs one.
-fn first(facts: &Facts<'_>, share: impl Fn(Side<'_>) -> Option<u8>) -> Orders {
-    let order = |side: Side<'_>| {
-        facts.service.runner(side.region)?;
-        Some(vec![Order::Share(side.region.into(), share(side)?)])
-    };
-    sides(facts).find_map(order)
+fn first<'a>(facts: &Facts<'_>, why: Why<'a>, share: impl Fn(Side<'_>) -> Option<u8>) -> Verdict<'a> {
+    let mut needed = sides(facts).filter_map(|side| Some((side.region, share(side)?)));
+    match needed.find(|(region, _)| facts.service.runner(region).is_some()) {
+        Some((region, percent)) => Verdict::act(Order::Share(region.into(), percent), why),
+        None => Verdict::Pass,
+    }
 }
 
-fn judge(facts: &Facts<'_>) -> Orders {
+fn judge<'a>(facts: &Facts<'a>) -> Verdict<'a> {
     let changed = sides(facts).filter(|side| side.symptom().is_some() != side.share.is_sick);
     let orders = Vec::from_iter(
         changed.map(|side| Order::Judge(side.region.into(), side.symptom().map(|why| why.to_string()))),
     );
-    (!orders.is_empty()).then_some(orders)
+    if orders.is_empty() { Verdict::Pass } else { Verdict::Act(orders, Why::SymptomsChanged) }
 }
 
 /// No side with a full share serves, so clients cannot wait for a probation.
-fn rescue(facts: &Facts<'_>) -> Orders {
+fn rescue<'a>(facts: &Facts<'a>) -> Verdict<'a> {
     let is_needed = sides(facts).all(|side| {
         !side.is_full() || side.is_sick() || side.role == Some(Role::Stopped) || side.is_manual()
     });
-    first(facts, |side| (is_needed && side.may_return()).then_some(FULL_SHARE))
+    first(facts, Why::NoSideServes, |side| (is_needed && side.may_return()).then_some(FULL_SHARE))
 }
 
-fn drain(facts: &Facts<'_>) -> Orders {
+fn drain<'a>(facts: &Facts<'a>) -> Verdict<'a> {
     let is_needed = |side: Side<'_>| side.share.is_in() == Some(true) && side.is_sick() && side.has_relief();
-    first(facts, |side| (facts.service.file.is_automatic && is_needed(side)).then_some(0))
+    first(facts, Why::Sick, |side| (facts.service.file.is_automatic && is_needed(side)).then_some(0))
 }
 
 /// A stage counts from the first answer after its run. Errors that are too few for a drain still hold it.
-fn advance(facts: &Facts<'_>) -> Orders {
-    first(facts, |side| {
+fn advance<'a>(facts: &Facts<'a>) -> Verdict<'a> {
+    first(facts, Why::StagePassed, |side| {
         let (percent, record) = (side.share.percent.filter(|_| side.may_return())?, facts.side(side.region));
         let has_waited = match percent {
             0 => side.judged_for_ms() >= side.probation_ms(),
@@ -65,8 +66,8 @@ fn advance(facts: &Facts<'_>) -> Orders {
 }
 
 /// A balancer was unreachable or was reloaded, or a command has failed.
-fn correct(facts: &Facts<'_>) -> Orders {
-    first(facts, |side| {
+fn correct<'a>(facts: &Facts<'a>) -> Verdict<'a> {
+    first(facts, Why::Drifted, |side| {
         let percent = side.share.percent.filter(|_| side.has_drifted())?;
         let is_allowed = match percent {
             0 => {

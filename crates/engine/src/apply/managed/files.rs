@@ -7,6 +7,7 @@ use baton_plan::{Automation, Plan};
 
 use crate::apply::start::Start;
 use crate::log::{Moment, Rejection, Request};
+use crate::managed::Topology;
 use crate::plans::document::{ChangeSet, Conflict, Document, DocumentId, DocumentKind};
 use crate::plans::kind::PlanKind;
 use crate::run::intent::changed_services;
@@ -119,7 +120,9 @@ impl State {
                 "the primary of `{name}` is in {writer}, so that side cannot be removed; move the service first"
             ));
         }
-        if new.managed.as_ref().is_some_and(|new| new.is_active_active() != service.file.is_active_active()) {
+        if Topology::of(new).is_some_and(|new| {
+            (new == Topology::ActiveActive) != (service.topology == Topology::ActiveActive)
+        }) {
             return refuse(format!(
                 "a service cannot gain or lose `drain`; delete it with `baton service delete {name}`, and apply the file again"
             ));

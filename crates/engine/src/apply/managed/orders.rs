@@ -189,7 +189,7 @@ impl State {
         let side = record.and_then(|record| record.sides.get(&task.side));
         let mut params = BTreeMap::from([(FROM, task.from.as_str()), (TO, task.side.as_str())]);
         let copies = task.copies.join(",");
-        let share = task.share.as_ref().map(|(percent, agent)| (percent.to_string(), agent.as_str()));
+        let share = task.share.as_ref().map(|share| (share.percent.to_string(), share.agent.as_str()));
         params
             .extend(share.iter().flat_map(|(percent, agent)| [(SHARE, percent.as_str()), (RUNNER, *agent)]));
         match task.job {

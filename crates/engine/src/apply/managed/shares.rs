@@ -5,7 +5,7 @@ use baton_plan::params::is_in_site;
 
 use crate::agents::state::Agent;
 use crate::log::{Mode, Moment, MoveRequest, MoveResult, Rejection, Request, SYSTEM_OPERATOR, ServiceMove};
-use crate::managed::{FULL_SHARE, Task};
+use crate::managed::{FULL_SHARE, ShareChange, Task};
 use crate::services::managed::ManagedService;
 use crate::state::State;
 
@@ -29,7 +29,7 @@ impl State {
         let job = if percent == 0 { Job::Drain } else { Job::Admit };
         let task = Task {
             is_automatic: request.is_none(),
-            share: Some((percent, runner.join.instance.agent.clone())),
+            share: Some(ShareChange { percent, agent: runner.join.instance.agent.clone() }),
             ..Task::new(job, &runner.join.region, region, now_ms)
         };
         let earlier =
@@ -43,7 +43,9 @@ impl State {
             self.cancel_unasked(at, &id, false, &format!("{run} replaces it"));
         }
         self.services.change_managed(at, name, Some(&run), |record| {
-            record.sides.get_mut(region).into_iter().for_each(|side| side.share.set(percent, person, now_ms));
+            if let Some(side) = record.sides.get_mut(region) {
+                side.share.set(percent, person, now_ms);
+            }
         });
         Ok(run)
     }

@@ -5,7 +5,7 @@ use baton_plan::managed::Job;
 use baton_plan::params::is_in_site;
 
 use crate::log::{Answer, Mode, Moment, MoveRequest, MoveResult, Rejection, Reply, Request, ServiceMove};
-use crate::managed::{Acceptance, Role, Standing, Task, Wish};
+use crate::managed::{Acceptance, Pause, Role, Standing, Task, Topology, Wish};
 use crate::services::managed::{ManagedService, Obstacle};
 use crate::state::State;
 
@@ -22,7 +22,8 @@ impl State {
         let (service, now_ms) = (self.require_managed(name)?, at.stamp.time_ms);
         match wish {
             Wish::Pause | Wish::Resume => {
-                let pause = (*wish == Wish::Pause).then(|| (request.operator.clone(), reason.to_owned()));
+                let pause = (*wish == Wish::Pause)
+                    .then(|| Pause { operator: request.operator.clone(), reason: reason.to_owned() });
                 self.services.change_managed(at, name, None, |record| record.set_pause(pause, now_ms));
             }
             Wish::Discard(region) => {
@@ -159,7 +160,7 @@ impl State {
         let (service, now_ms) = (self.require_managed(name)?, at.stamp.time_ms);
         let is_seen =
             if service.lease.is_some() { service.has_keeper(region) } else { service.has_agent(region) };
-        if service.file.is_active_active() {
+        if service.topology == Topology::ActiveActive {
             let flag = if is_active { "--to" } else { "--from" };
             return Err(Rejection::Refused(format!(
                 "Baton sets the traffic of {name} itself; run `baton service move {name} {flag} {region}`"

@@ -15,6 +15,7 @@ use crate::log::{
     ServiceMove, decided,
 };
 use crate::managed::FULL_SHARE;
+use crate::managed::Topology;
 use crate::plans::kind::PlanKind;
 use crate::run::intent::changed_services;
 use crate::run::state::Run;
@@ -242,7 +243,8 @@ impl State {
             ));
         }
         let managed = records.managed(name);
-        let is_active_active = managed.as_ref().is_some_and(|managed| managed.file.is_active_active());
+        let is_active_active =
+            managed.as_ref().is_some_and(|managed| managed.topology == Topology::ActiveActive);
         if let Some((run, _)) = other.first().filter(|_| !is_active_active) {
             return Err(format!("{run} moves it in another direction; {}", self.way_past(name, run)));
         }
@@ -363,7 +365,11 @@ impl State {
         salt: &str,
     ) -> Result<String, Rejection> {
         let ServiceMove { service, plan, from, to, mode, .. } = one;
-        match (self.records().managed(service).map(|managed| managed.file.is_active_active()), from, to) {
+        match (
+            self.records().managed(service).map(|managed| managed.topology == Topology::ActiveActive),
+            from,
+            to,
+        ) {
             (Some(true), Some(region), _) | (Some(true), _, Some(region)) => {
                 let percent = if from.is_some() { 0 } else { FULL_SHARE };
                 return self.change_share(at, Some((request, *mode)), (service, region), percent, salt);

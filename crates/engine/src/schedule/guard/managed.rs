@@ -7,7 +7,7 @@ use baton_plan::managed::{Job, Verb};
 use baton_plan::plan::StepIndex;
 
 use crate::log::Mode;
-use crate::managed::{Role, Standing, Task};
+use crate::managed::{Role, ShareChange, Standing, Task};
 use crate::run::reason::Reason;
 use crate::run::step::Status;
 use crate::schedule::blocker::Blocker;
@@ -89,7 +89,7 @@ impl Judge<'_> {
         let (service, Task { job, from, side, .. }) = (&self.service, self.task);
         if verb == Verb::Verify {
             return Err(self.verify());
-        } else if let Some((_, agent)) = &self.task.share {
+        } else if let Some(ShareChange { agent, .. }) = &self.task.share {
             return require(service.takes_steps(agent), || {
                 refuse(format!("{from} has no agent {agent} that takes steps"))
             });

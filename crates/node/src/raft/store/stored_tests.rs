@@ -615,9 +615,10 @@ fn manage_notes(writer: &mut Writer) {
     writer.register_automation(MANAGED);
     let outputs = [("role", "primary"), ("position", "7"), ("lineage", "1/2"), ("commits", "alone")];
     let outputs = outputs.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
-    for (region, answer) in
-        [("east", managed::Status::parse(&outputs, true)), ("west", Err("it hangs".into()))]
-    {
+    for (region, answer) in [
+        ("east", managed::Status::parse(&outputs, managed::Topology::Replicated)),
+        ("west", Err("it hangs".into())),
+    ] {
         let asked = Stamp { time_ms: writer.state.stamp.time_ms + 1, ..writer.state.stamp };
         let record = Command::RecordStatus { service: "notes".into(), region: region.into(), asked, answer };
         writer.apply(record).expect("the answer is kept");

@@ -1,0 +1,159 @@
+//! What an answer of `status` proves about its side, about the writer, and about a promotion.
+
+use baton_plan::managed::Verb;
+
+use crate::log::Stamp;
+use crate::managed::history::Claim;
+use crate::managed::state::{ManagedState, SideState, Standing, StatusFailure};
+use crate::managed::status::{Commits, Role, Status};
+
+/// A `promote` that has succeeded may take this long to show.
+const PROMOTION_DELAY_MS: u64 = 10_000;
+/// A server may have taken writes between two answers that lie further apart.
+const MAX_GAP_MS: u64 = 5000;
+
+impl SideState {
+    fn note_failure(&mut self, why: String, asked: Stamp, now: Stamp) {
+        let since_ms = self.failure.as_ref().map_or(now.time_ms, |failure| failure.since_ms);
+        self.failure = Some(StatusFailure { why, since_ms });
+        (self.asked_ms, self.answered_ms) = (asked.time_ms, now.time_ms);
+    }
+
+    /// Compares an answer with the one before. `newest` is the highest position that the writer has shown.
+    fn note_answer(&mut self, status: &Status, newest: Option<u64>, asked: Stamp, now: Stamp) {
+        let old = self.status.as_ref();
+        let is_same = old.is_some_and(|old| (old.role, old.follows) == (status.role, status.follows));
+        if !self.is_current() || self.failure.is_some() || !is_same {
+            self.since_ms = now.time_ms;
+        }
+        if old.is_some_and(|old| old.role != status.role) {
+            self.restarted_ms = now.time_ms;
+        }
+        let activity = |status: &Status| status.committed.or(status.position);
+        if old.is_some_and(|old| activity(old) < activity(status)) {
+            self.committed_ms = now.time_ms;
+        }
+        let was_heard = self.failure.is_none() && asked.time_ms < self.answered_ms + MAX_GAP_MS;
+        if status.role == Role::Primary {
+            self.idle = None;
+        } else if self.idle.is_none() || !was_heard || status.position > newest {
+            self.idle = Some(now);
+        }
+        if let Some(traffic) = &status.traffic {
+            self.share.note(traffic);
+        }
+        (self.status, self.failure) = (Some(status.clone()), None);
+        (self.asked_ms, self.answered_ms) = (asked.time_ms, now.time_ms);
+    }
+}
+
+impl ManagedState {
+    /// Takes the answer of `status`, unless the side has changed since it was asked.
+    pub(crate) fn note_status(
+        &mut self,
+        region: &str,
+        answer: Result<Status, String>,
+        is_open: bool,
+        asked: Stamp,
+        now: Stamp,
+    ) {
+        let Some(side) = self.sides.get_mut(region) else { return };
+        if asked.time_ms <= side.changed_ms.max(side.asked_ms) || side.is_hidden() {
+            return;
+        }
+        let status = match answer {
+            Ok(status) => status,
+            Err(why) => return side.note_failure(why, asked, now),
+        };
+        side.note_answer(&status, self.history.newest(), asked, now);
+        let is_writer = self.writer.as_deref() == Some(region);
+        let has_clients = match &status.traffic {
+            Some(traffic) => side.share.is_in() == Some(true) && traffic.errors < traffic.requests.max(1),
+            None => is_writer && (is_open || status.position.is_none()),
+        };
+        if status.role == Role::Primary && has_clients {
+            self.served = Some(asked);
+        }
+        if is_writer {
+            self.settle_promotion(region, &status, asked.time_ms);
+            self.note_writer(region, &status, asked, now);
+        }
+        self.check_sides();
+        if self.writer.as_deref().is_some_and(|writer| writer != region) {
+            self.note_other(region, &status, is_open, now.time_ms);
+        }
+    }
+
+    /// Compares the lineage of each unchecked side with the writer's, once both are known.
+    fn check_sides(&mut self) {
+        let Some(lineage) = &self.history.lineage else { return };
+        for side in self.sides.values_mut().filter(|side| side.standing == Standing::Unchecked) {
+            let Some(status) = &side.status else { continue };
+            let has_other_data = status.lineage.as_ref().is_some_and(|own| own != lineage) && !status.follows;
+            side.standing = if has_other_data { Standing::Diverged } else { Standing::Stale };
+        }
+    }
+
+    /// `status` is the probe of a promotion. It begins a new lineage, or proves that the former writer still counts.
+    fn settle_promotion(&mut self, region: &str, status: &Status, asked_ms: u64) {
+        let Some(promotion) = self.promotion.clone() else { return };
+        if !promotion.lineage.as_ref().is_none_or(|lineage| status.is_related_to(lineage)) {
+            return;
+        }
+        let is_unchanged = status.role == Role::Standby
+            || status.role == Role::Stopped && status.position <= promotion.position;
+        let has_data = status.position >= Some(self.history.kept_by(promotion.position.unwrap_or(0)));
+        if has_data && (status.role == Role::Primary || status.lineage != promotion.lineage) {
+            self.begin_lineage(region, promotion.is_accepted);
+        } else if is_unchanged && promotion.succeeded_ms.is_none_or(|ms| asked_ms > ms + PROMOTION_DELAY_MS) {
+            (self.writer, self.promotion) = (Some(promotion.former_writer), None);
+        }
+    }
+
+    fn note_writer(&mut self, region: &str, status: &Status, asked: Stamp, now: Stamp) {
+        self.history.lineage = self.history.lineage.take().or(status.lineage.clone());
+        let position = status.position.filter(|_| self.has_lineage(region) && self.promotion.is_none());
+        let is_behind = position.is_some_and(|position| position < self.history.floor(asked.time_ms));
+        let Some(side) = self.sides.get_mut(region) else { return };
+        if is_behind && status.role == Role::Primary {
+            side.fork = side.fork.or(position);
+        }
+        side.is_whole = position.is_some() && !is_behind && side.fork.is_none();
+        let Some(position) = position.filter(|_| side.is_whole) else { return };
+        self.history.note_writer(position, asked, now);
+        if status.role == Role::Primary {
+            let waits = matches!(status.commits, Some(Commits::Synchronous | Commits::Blocked))
+                && !side.attempts.values().any(|verb| *verb == Verb::Synchronize);
+            let others = || self.sides.keys().filter(|other| *other != region).cloned().collect();
+            self.history.note_awaited(
+                waits.then(|| Claim::new(position, status.awaits.clone().unwrap_or_else(others))),
+            );
+        }
+    }
+
+    fn note_other(&mut self, region: &str, status: &Status, is_open: bool, now_ms: u64) {
+        let has_lineage = self.has_lineage(region);
+        // During a promotion, a copy may see the new lineage before Baton does.
+        let has_left = !has_lineage && status.lineage.is_some() && self.promotion.is_none();
+        // One that has less than before has lost data, and has not taken writes of its own.
+        let may_have_written = is_open && status.position >= Some(self.history.shown(region));
+        let Some(side) = self.sides.get_mut(region) else { return };
+        let standing = match (side.standing, status.role) {
+            (_, Role::Primary) if is_open => Standing::Diverged,
+            (kept @ (Standing::Diverged | Standing::Unchecked), _) => kept,
+            (_, Role::Primary) => Standing::Former,
+            (Standing::Copy, _) if has_left && may_have_written => Standing::Diverged,
+            (Standing::Copy, _) if has_left => Standing::Stale,
+            (Standing::Stale, Role::Standby) if has_lineage && status.follows && self.promotion.is_none() => {
+                Standing::Copy
+            }
+            (standing, _) => standing,
+        };
+        // A consent covers only the commits that a person could know of.
+        side.may_discard &= standing == side.standing || standing == Standing::Former;
+        side.standing = standing;
+        if let Some(position) = status.position.filter(|_| has_lineage && standing == Standing::Copy) {
+            self.history.note_copy(region, position, now_ms);
+        }
+    }
+}

@@ -1,0 +1,72 @@
+//! Whether clients reach a side, and whether Baton can end that.
+
+use baton_lease::{Lease, Progress};
+
+use super::ManagedService;
+use crate::managed::Role;
+use crate::services::leases::unprotected_address;
+
+impl<'a> ManagedService<'a> {
+    /// The lease, and the place of a side in it.
+    pub fn lease_of(&self, region: &str) -> Option<(&'a Lease, baton_lease::Side)> {
+        self.lease.and_then(|lease| Some((lease, lease.side_in(region)?)))
+    }
+
+    /// Whether the permit lets clients reach a side. Without a permit, nothing closes it.
+    pub fn is_open(&self, region: &str) -> bool {
+        self.lease_of(region).and_then(|(lease, side)| Some(lease.permit()?.opens(side))).unwrap_or(true)
+    }
+
+    /// Whether the keeper of a side is heard, and can confirm a permit.
+    pub fn has_keeper(&self, region: &str) -> bool {
+        self.lease_of(region)
+            .is_some_and(|(lease, side)| lease.keeper(side).is_some() && !lease.has_fault(side))
+    }
+
+    /// Whether the host of a side is on, and its keeper is not heard.
+    pub fn lacks_only_keeper(&self, region: &str) -> bool {
+        self.has_agent(region) && !self.has_keeper(region)
+    }
+
+    /// Whether the keeper of a side could end the writer's permit by waiting.
+    pub fn is_witness(&self, region: &str) -> bool {
+        self.lease_of(region).is_some_and(|(lease, side)| lease.witnesses().contains(side))
+    }
+
+    /// A side that must be closed before this one serves, and cannot be: the writer, or the goal of an earlier move.
+    pub fn unfenced(&self, region: &str) -> Option<&'a str> {
+        let holder = self.lease.and_then(|lease| {
+            let holder = lease.permit()?.holder;
+            matches!(lease.ending(holder), Progress::Blocked(_)).then(|| lease.regions()[holder].as_str())
+        });
+        self.writer().into_iter().chain(holder).find(|other| *other != region && !self.can_fence(other))
+    }
+
+    /// Whether clients can reach a side past its keeper.
+    pub(crate) fn has_gap(&self, region: &str) -> bool {
+        let Some((lease, side)) = self.lease_of(region) else { return false };
+        (lease.coverage(side).has_gap() || self.unprotected_address(region).is_some())
+            && !lease.is_declared_off(side)
+    }
+
+    /// The host and the port of a side, if its keeper is heard and does not protect them.
+    pub(crate) fn unprotected_address(&self, region: &str) -> Option<String> {
+        let (lease, side) = self.lease_of(region)?;
+        unprotected_address(&self.file.side(region)?.values, lease.keeper(side)?)
+    }
+
+    /// Whether Baton can make sure that a side answers no client, without stopping it.
+    pub fn can_fence(&self, region: &str) -> bool {
+        let can_end = self
+            .lease_of(region)
+            .is_some_and(|(lease, side)| !matches!(lease.ending(side), Progress::Blocked(_)));
+        self.is_declared_lost(region)
+            || can_end && (!self.has_gap(region) || self.role(region) == Some(Role::Stopped))
+    }
+
+    /// Whether the permit can pass to a side.
+    pub fn can_open(&self, region: &str) -> bool {
+        self.lease_of(region)
+            .is_some_and(|(lease, side)| !matches!(lease.handover(side), Progress::Blocked(_)))
+    }
+}

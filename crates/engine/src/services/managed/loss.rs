@@ -1,0 +1,75 @@
+//! How much a move would lose, and so which side is the better successor.
+
+use std::cmp::Reverse;
+
+use baton_lease::MARGIN_MS;
+
+use super::ManagedService;
+use crate::managed::Role;
+
+impl<'a> ManagedService<'a> {
+    /// The time of writes that a move to this side would lose at most, if the writer were fenced now.
+    pub fn loss_ms(&self, region: &str) -> Option<u64> {
+        self.loss_without_ms(region, |_| false)
+    }
+
+    /// The same if the sides in some regions could not be asked after the fence.
+    pub(crate) fn loss_without_ms(&self, region: &str, is_lost: impl Fn(&str) -> bool) -> Option<u64> {
+        let writer = self.writer()?;
+        if writer != region && self.has_all_commits(region, is_lost) {
+            return Some(0);
+        }
+        let closed = self.record.sides.get(writer)?.closed.filter(|_| !self.has_gap(writer));
+        let stopped = self
+            .record
+            .history
+            .last_seen()
+            .filter(|_| self.role(writer) == Some(Role::Stopped) && self.is_whole(writer));
+        let idle = self.record.sides.get(writer)?.idle.filter(|_| self.role(writer).is_some());
+        let ends = [closed.or(stopped).unwrap_or(self.now)].into_iter().chain(idle);
+        ends.filter_map(|end| self.record.loss_ms(region, end)).min()
+    }
+
+    /// Whether commits wait for this copy, or for another one in its place.
+    pub fn is_awaited(&self, region: &str) -> bool {
+        let history = &self.record.history;
+        history.awaited().is_some_and(|awaited| awaited.contains(region))
+            && self.record.intact_position(region) >= history.confirmed_by([region].into_iter())
+    }
+
+    /// Any awaited copy may be the only one with a commit, so each must answer. Their positions are comparable only after the fence.
+    fn has_all_commits(&self, region: &str, is_lost: impl Fn(&str) -> bool) -> bool {
+        let Some(awaited) = self.record.history.awaited() else { return false };
+        let awaited = awaited.iter().map(String::as_str);
+        let closed = self.writer().and_then(|writer| self.record.sides.get(writer)?.closed);
+        // An answer from after the fence stays true, even if its side is lost later.
+        let is_final = |other: &str| {
+            let side = self.record.sides.get(other).filter(|side| side.failure.is_none());
+            side.zip(closed).is_some_and(|(side, closed)| side.asked_ms > closed.time_ms + MARGIN_MS)
+        };
+        let answers = |other: &str| {
+            self.record.intact_position(other).is_some()
+                && (other == region || is_final(other) || self.role(other).is_some() && !is_lost(other))
+        };
+        awaited.clone().all(answers)
+            && match closed.is_some() {
+                true => self.record.intact_position(region) >= self.record.history.confirmed_by(awaited),
+                false => self.is_awaited(region),
+            }
+    }
+
+    /// The better successor has the lower rank: it loses less, has more data, or comes earlier in the file.
+    pub fn rank(&self, region: &str) -> impl Ord + use<> {
+        let place = self.file.sides.iter().position(|side| side.region == region);
+        (self.loss_ms(region).unwrap_or(u64::MAX), Reverse(self.record.intact_position(region)), place)
+    }
+
+    /// The side that would probably take over if these regions were lost. Positions change all the time, so they do not count.
+    pub fn likely_successor(&self, is_lost: impl Fn(&str) -> bool) -> Option<&'a str> {
+        let sides = self.file.sides.iter().filter(|side| side.may_take_over).map(|side| side.region.as_str());
+        let left = sides.filter(|region| self.writer() != Some(region) && !is_lost(region));
+        left.min_by_key(|region| {
+            (self.obstacle(region).is_some(), !self.is_witness(region), !self.follows(region))
+        })
+    }
+}

@@ -1,0 +1,166 @@
+//! The condition of the writer. Rows, health and advice all read it, and none of them judges again.
+
+use baton_engine::clients::CanaryFailure;
+use baton_engine::managed::{Commits, Role, SideState};
+use baton_lease::Health as Ports;
+use baton_plan::managed::Job;
+
+use crate::facts::{Facts, MINUTE_MS};
+
+/// A writer that seems to serve is replaced after canaries in this many regions have failed for this long.
+const MIN_WITNESSES: usize = 2;
+const UNSERVED_MS: u64 = 15_000;
+/// The loss that Baton must assume when it replaces a writer that hangs, because that may still take writes.
+pub const HANG_LOSS_MS: u64 = UNSERVED_MS + 5000;
+
+/// Whether clients reach the writer, by its lease and its `status`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Condition {
+    /// It is closed, or is no primary.
+    Down,
+    /// It has no data, and nobody can ask it. Replacing it is no risk.
+    Gone(Requests),
+    /// Baton cannot tell.
+    Unseen(Requests),
+    Open(Requests),
+}
+
+/// What becomes of the requests to a writer that is not known to be down.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Requests {
+    /// Nothing shows that they fail.
+    Served,
+    /// They fail, or wait for a copy that is gone.
+    Failing,
+    /// They have failed for so long that another side must take over.
+    Hopeless,
+}
+
+impl Condition {
+    pub(crate) fn of(facts: &Facts<'_>) -> Condition {
+        let (service, writer) = (&facts.service, facts.writer);
+        let requests = if facts.witnesses().count() >= MIN_WITNESSES {
+            Requests::Hopeless
+        } else if facts.commits() == Some(Commits::Blocked) || facts.fails_clients() {
+            Requests::Failing
+        } else {
+            Requests::Served
+        };
+        let is_promoting = service.record.is_promoting();
+        match (facts.ports(writer), service.role(writer)) {
+            (Ports::Closed | Ports::Following | Ports::RunOut | Ports::Down, _) => Condition::Down,
+            (_, Some(Role::Stopped | Role::Standby | Role::Starting)) => Condition::Down,
+            // Its promotion may have succeeded after its agent fell silent.
+            (Ports::Serving, _) if is_promoting && !service.has_agent(writer) => Condition::Unseen(requests),
+            _ if is_promoting => Condition::Down,
+            (Ports::Serving, _) | (Ports::Unwatched, Some(Role::Primary)) => Condition::Open(requests),
+            _ if !facts.has_data() && service.asked_agent(writer).is_none() => Condition::Gone(requests),
+            _ => Condition::Unseen(requests),
+        }
+    }
+
+    fn requests(self) -> Requests {
+        match self {
+            Condition::Down => Requests::Failing,
+            Condition::Gone(requests) | Condition::Unseen(requests) | Condition::Open(requests) => requests,
+        }
+    }
+
+    pub(crate) fn is_open(self) -> bool {
+        matches!(self, Condition::Open(_))
+    }
+
+    /// Whether clients are served. `None` if Baton cannot tell.
+    pub(crate) fn serves(self) -> Option<bool> {
+        match self.requests() {
+            Requests::Served => self.is_open().then_some(true),
+            Requests::Failing | Requests::Hopeless => Some(false),
+        }
+    }
+
+    pub(crate) fn needs_successor(self) -> bool {
+        matches!(self, Condition::Down | Condition::Gone(_)) || self.is_hopeless()
+    }
+
+    pub(crate) fn is_hopeless(self) -> bool {
+        self.requests() == Requests::Hopeless
+    }
+}
+
+impl<'a> Facts<'a> {
+    /// Whether the writer is open, and its own present answer says that it has all data.
+    pub(crate) fn is_sound(&self) -> bool {
+        self.condition.is_open() && self.is(self.writer, Role::Primary) && !self.has_lost_data()
+    }
+
+    /// Whether the writer runs, and lacks data that it had.
+    pub(crate) fn has_lost_data(&self) -> bool {
+        self.has_data()
+            && self.is_running(self.writer)
+            && !self.service.is_whole(self.writer)
+            && !self.service.record.is_promoting()
+    }
+
+    /// Whether the writer has had its chance: a minute, one start that failed, or three crashes in ten minutes.
+    pub(crate) fn has_had_its_chance(&self) -> bool {
+        let writer = self.writer;
+        if self.is_overdue() || self.condition.is_hopeless() || self.has_lost_data() {
+            return true;
+        }
+        let is_coming_up = self.is_busy(writer, Job::Start)
+            || self.is(writer, Role::Starting)
+            || self.is(writer, Role::Primary);
+        let has_failed = self.has_just_failed(Job::Start, writer) || self.has_just_failed(Job::Move, writer);
+        !is_coming_up && (has_failed || self.keeps_crashing())
+    }
+
+    /// The senders that were not served for long enough, while the writer was open and nobody committed.
+    fn witnesses(&self) -> impl Iterator<Item = &'a CanaryFailure> {
+        self.canary.witnesses().filter(|failure| {
+            self.quiet_since_ms().is_some_and(|ms| self.now_ms >= ms.max(failure.since_ms) + UNSERVED_MS)
+        })
+    }
+
+    /// Since when the writer has seemed to serve, without a commit.
+    fn quiet_since_ms(&self) -> Option<u64> {
+        let side = self.service.record.sides.get(self.writer)?;
+        let is_open = matches!(self.ports(self.writer), Ports::Serving | Ports::Unwatched);
+        let may_be_primary = self.is(self.writer, Role::Primary) || side.failure.is_some();
+        if !is_open || !may_be_primary || self.commits() == Some(Commits::Blocked) {
+            return None;
+        }
+        [self.ports_since_ms(), side.committed_ms, side.changed_ms, side.restarted_ms].into_iter().max()
+    }
+
+    /// Whether the canary is not served, and `status` shows no commit of another client either.
+    pub(crate) fn fails_clients(&self) -> bool {
+        let is_quiet =
+            |writer: &SideState| self.now_ms > writer.committed_ms + 2 * self.service.file.interval_ms;
+        self.canary.outage().is_some() && self.service.record.sides.get(self.writer).is_some_and(is_quiet)
+    }
+
+    /// Whether the regions that the writer does not serve reach this side. Without data, its server does not run yet.
+    pub(crate) fn would_help(&self, region: &str) -> bool {
+        let has_address = self.service.file.side(region).and_then(|side| side.address()).is_some();
+        let reaches = |failure: &&CanaryFailure| {
+            !has_address || failure.successors.get(region).is_some_and(|is_open| *is_open || !self.has_data())
+        };
+        !self.condition.is_hopeless() || self.witnesses().filter(reaches).count() >= MIN_WITNESSES
+    }
+
+    pub(crate) fn is_overdue(&self) -> bool {
+        self.outage_ms() >= MINUTE_MS
+    }
+
+    /// For how long the writer has not been known to serve.
+    pub(crate) fn outage_ms(&self) -> u64 {
+        let record = self.service.record;
+        let since_ms = match (record.down_since, self.condition, record.sides.get(self.writer)) {
+            (Some(since), ..) => since.time_ms,
+            (_, Condition::Down | Condition::Open(_), _) => self.now_ms,
+            (.., Some(writer)) => writer.heard_ms(),
+            (.., None) => record.sides.values().map(|side| side.changed_ms).max().unwrap_or(0),
+        };
+        self.now_ms.saturating_sub(since_ms)
+    }
+}

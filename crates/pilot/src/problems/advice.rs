@@ -1,0 +1,135 @@
+//! Renders the table's reason as advice to a person whose service does not serve.
+
+use baton_engine::managed::Next;
+use baton_engine::services::Obstacle;
+use baton_lease::Health as Ports;
+use baton_plan::duration::format;
+use baton_plan::managed::Job;
+
+use super::verbs::last_failure;
+use super::{describe, show};
+use crate::facts::Facts;
+use crate::table::{MAX_SILENCE_MS, standstill};
+use crate::takeover::Takeover;
+use crate::verdict::Why;
+
+pub(super) struct Advice<'a> {
+    pub(super) text: Option<String>,
+    pub(super) next: Next<'a>,
+    /// Whether it calls a person, if that does not depend on the time.
+    pub(super) needs_person: Option<bool>,
+}
+
+fn advice(text: impl Into<Option<String>>, next: Next<'_>) -> Advice<'_> {
+    Advice { text: text.into(), next, needs_person: None }
+}
+
+pub(super) fn advise<'a>(facts: &Facts<'a>, why: Why<'a>) -> Advice<'a> {
+    let (service, writer) = (&facts.service, facts.writer);
+    match why {
+        Why::Moving(run) => {
+            let needs_person = Some(facts.own_outage_ms() >= MAX_SILENCE_MS);
+            Advice { needs_person, ..advice(format!("{run} moves it"), show(facts)) }
+        }
+        Why::AutomationOff => advice("Automation is off".to_owned(), Next::EnableAutomation),
+        Why::AgentAway => advice(None, service.remedy(writer, Obstacle::NoAgent)),
+        Why::PromotionUnsettled => {
+            let text = "`status` has not shown the result of its promotion".to_owned();
+            Advice { needs_person: Some(false), ..advice(text, show(facts)) }
+        }
+        Why::CommitsBlocked | Why::NothingToDo => advice(None, show(facts)),
+        Why::Unfenced(other) => {
+            let next = service.remedy(writer, Obstacle::NoFence);
+            advice(format!("{other} may still take writes{}", explain_fence(&next)), next)
+        }
+        // The order replaces a move that is under way.
+        Why::Takeover(_) if let Some((run, _)) = facts.state.managed_move(service.name) => {
+            advise(facts, Why::Moving(run))
+        }
+        Why::Takeover(Takeover::Possible(side)) => advise_move(facts, side),
+        Why::Takeover(Takeover::Unreachable(side)) => advice(
+            format!("Baton does not fail over, because these regions do not reach {side} either"),
+            show(facts),
+        ),
+        Why::Takeover(Takeover::Obstructed(side, obstacle)) => advise_despite(facts, side, obstacle, None),
+        Why::Takeover(Takeover::OnlyWriter(_)) if service.obstacle(writer).is_none() => {
+            advise_move(facts, writer)
+        }
+        Why::Takeover(Takeover::OnlyWriter(other)) => {
+            advise_despite(facts, writer, facts.obstacle_for_person(writer), Some(other))
+        }
+        Why::Takeover(Takeover::Nobody) => match &service.file.beside {
+            Some(other) if facts.missing_need().is_some() => {
+                advice(format!("It runs beside {other}, and waits for that"), Next::Show(other))
+            }
+            _ if !service.has_agent(writer) => advise(facts, Why::AgentAway),
+            _ => advice(None, show(facts)),
+        },
+        // Baton works on the writer. The person learns what is left if that fails.
+        _ => advise(facts, standstill(facts)),
+    }
+}
+
+fn advise_move<'a>(facts: &Facts<'a>, side: &'a str) -> Advice<'a> {
+    let (service, writer) = (&facts.service, facts.writer);
+    if facts.has_just_failed(Job::Move, side) {
+        return advice(last_failure(facts, Job::Move, side), show(facts));
+    }
+    let loss = service
+        .loss_ms(side)
+        .map(|ms| format!(", and would lose up to {}", format(ms.next_multiple_of(100))));
+    let text = format!("{side} could take over{}", loss.unwrap_or_default());
+    if let Some(need) = facts.missing_need() {
+        return advice(format!("{text}. It needs {need}, which does not serve yet"), Next::Show(need));
+    }
+    let next = if side == writer {
+        Next::AcceptLoss(service.name, side)
+    } else if facts.condition.is_open() {
+        Next::FailOver(service.name, side)
+    } else {
+        Next::Enter(service.name, side)
+    };
+    let is_lost = !facts.answers(writer) || facts.ports(writer) == Ports::RunOut;
+    let stays_down = is_lost || facts.has_had_its_chance() || facts.has_just_failed(Job::Start, writer);
+    let asks = facts.condition.needs_successor() && stays_down && !service.file.is_automatic;
+    Advice { needs_person: asks.then_some(true), ..advice(text, next) }
+}
+
+/// `lesser` is the side to which this one is preferred.
+fn advise_despite<'a>(
+    facts: &Facts<'a>,
+    side: &'a str,
+    obstacle: Obstacle,
+    lesser: Option<&str>,
+) -> Advice<'a> {
+    let service = &facts.service;
+    let next = service.remedy(side, obstacle);
+    let way_out = match (&next, lesser) {
+        (Next::AcceptLoss(..), Some(other)) if facts.side(other).position().is_some() => {
+            format!(". {other} has less data")
+        }
+        (Next::AcceptLoss(..), Some(other)) => format!(
+            ". {}, and may have more data. Start it before you accept the loss, so that Baton can compare both sides",
+            describe(facts, other)
+        ),
+        (Next::CheckAgent(_) | Next::ListAgents, _) if facts.has_lost_data() => {
+            format!(
+                ". If the data in {side} is gone for good, `{}` gives it up",
+                Next::AcceptLoss(service.name, facts.writer)
+            )
+        }
+        _ => explain_fence(&next),
+    };
+    advice(format!("Baton does not fail over, because {}{way_out}", service.describe(side, obstacle)), next)
+}
+
+/// A further sentence, if the step ends the writes of a side.
+fn explain_fence(next: &Next<'_>) -> String {
+    match next {
+        Next::CheckKeeper(region) => format!(
+            ". The host in {region} answers, but its keeper does not. If that cannot start, switch the host off, and record that"
+        ),
+        Next::DeclareOff(_, region) => format!(". If the host in {region} is off, record that"),
+        _ => String::new(),
+    }
+}

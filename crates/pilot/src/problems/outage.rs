@@ -1,0 +1,104 @@
+//! The problem of a service that does not serve, and its cause.
+
+use baton_engine::managed::{Commits, Next, Role};
+use baton_lease::Health as Ports;
+use baton_plan::managed::Job;
+
+use super::advice::{Advice, advise};
+use super::verbs::{keeps_failing, last_failure};
+use super::{describe, show};
+use crate::condition::Condition;
+use crate::facts::Facts;
+use crate::finding::{Finding, PATIENCE_MS, finding, format_outage};
+use crate::table::MAX_SILENCE_MS;
+use crate::verdict::Why;
+
+/// A side that has changed this recently may be about to serve. That delays a page only in the first minutes of an outage.
+const RETURN_MS: u64 = 5000;
+
+pub(super) fn outage<'a>(facts: &Facts<'a>, why: Why<'a>) -> Option<Finding> {
+    let (name, writer) = (facts.service.name, facts.writer);
+    let serves = facts.condition.serves();
+    if serves == Some(true) {
+        return None;
+    }
+    let is_late =
+        facts.own_outage_ms() >= PATIENCE_MS && !facts.regions().any(|region| is_returning(facts, region));
+    let failure =
+        [Job::Start, Job::Move].into_iter().find_map(|job| Some((job, last_failure(facts, job, writer)?)));
+    let is_failing = failure.as_ref().is_some_and(|(job, _)| keeps_failing(facts, *job, writer));
+    let Advice { text, next, needs_person } = advise(facts, why);
+    let state = format_outage(name, serves.is_some(), &cause(facts));
+    let sentences = [state].into_iter().chain(failure.map(|(_, why)| why)).chain(text);
+    Some(finding(needs_person.unwrap_or(is_late || is_failing), Vec::from_iter(sentences).join(". "), next))
+}
+
+/// Whether a side has just come back, or a new leader has not asked it yet. A question would name a remedy that is not needed.
+fn is_returning(facts: &Facts<'_>, region: &str) -> bool {
+    let side = facts.side(region);
+    let is_fresh = facts.now_ms < side.changed_ms.max(side.since_ms) + RETURN_MS
+        || !side.is_changing() && facts.service.role(region).is_none();
+    facts.answers(region)
+        && side.failure.is_none()
+        && is_fresh
+        && facts.outage_ms() < MAX_SILENCE_MS
+        && [Job::Start, Job::Move].into_iter().all(|job| facts.streak(job, region).len() <= 1)
+}
+
+/// Why the writer does not serve.
+pub(crate) fn cause(facts: &Facts<'_>) -> String {
+    let (service, writer) = (&facts.service, facts.writer);
+    let of_canary = facts.canary.outage().filter(|_| facts.condition != Condition::Down);
+    match facts.ports(writer) {
+        _ if let Some(task) = facts.moving().filter(|task| !task.is_automatic) => {
+            format!("a person has requested a move to {}", task.side)
+        }
+        _ if facts.moving().is_some_and(|task| task.from == task.side) => {
+            format!("{writer} runs as a standby")
+        }
+        _ if facts.commits() == Some(Commits::Blocked) => {
+            format!("the commits in {writer} wait for a copy that is gone")
+        }
+        Ports::RunOut => format!("the lease of {writer} has run out"),
+        Ports::Unwatched | Ports::Unheard
+            if facts.has_data() && !service.has_keeper(writer) && service.role(writer).is_none() =>
+        {
+            format!("{writer} does not answer")
+        }
+        _ if let Some(cause) = of_canary => cause,
+        _ if facts.has_lost_data() => format!("{writer} lacks data that it had, or has another history"),
+        Ports::Down if facts.is(writer, Role::Primary) => {
+            format!("the keeper in {writer} finds no server on a port that it protects")
+        }
+        Ports::Closed | Ports::Following if facts.is(writer, Role::Primary) => format!("{writer} is closed"),
+        _ => describe(facts, writer),
+    }
+}
+
+pub(super) fn no_writer(facts: &Facts<'_>) -> Finding {
+    let (service, name) = (&facts.service, facts.service.name);
+    let sides = Vec::from_iter(facts.regions().map(|region| describe(facts, region))).join(", and ");
+    let mut text = format!("Baton cannot tell which side of {name} has the data that counts: {sides}");
+    let likely = facts.regions().find(|region| facts.holds_permit(region)).unwrap_or("REGION");
+    let is_silent = |region: &&str| {
+        service
+            .lease_of(region)
+            .is_some_and(|(lease, side)| lease.keeper(side).is_none() && !lease.is_declared_off(side))
+    };
+    let next = match facts.regions().find(is_silent).filter(|_| facts.lacks_permit() && !facts.is_new()) {
+        Some(silent) => {
+            text += &format!(
+                ". {silent} may hold the permit, and have the newest data. Baton decides once its keeper answers. If that host is off, `baton service set {name} {silent} inactive --reason \"…\"` gives its data up"
+            );
+            Next::CheckKeeper(silent)
+        }
+        None if facts.has_data()
+            && facts.outage_ms() >= RETURN_MS
+            && facts.regions().any(|region| service.role(region).is_some()) =>
+        {
+            Next::DeclareActive(name, likely)
+        }
+        None => show(facts),
+    };
+    finding(facts.outage_ms() >= PATIENCE_MS, text, next)
+}

@@ -1,0 +1,61 @@
+//! Commands of a service that fail.
+
+use baton_engine::managed::{Commits, EndedTask, Role, StatusFailure};
+use baton_plan::managed::Job;
+
+use super::show;
+use crate::facts::Facts;
+use crate::finding::{Finding, PATIENCE_MS, finding};
+
+/// A job keeps failing after this many failures in a row, or after this many runs without a lasting effect.
+const MAX_FAILURES: usize = 4;
+const MAX_REPETITIONS: usize = 6;
+
+pub(crate) fn keeps_failing(facts: &Facts<'_>, job: Job, region: &str) -> bool {
+    let streak = facts.streak(job, region);
+    let failures = streak.iter().take_while(|one| one.failure.is_some() && one.task.is_automatic).count();
+    failures >= MAX_FAILURES || streak.len() >= MAX_REPETITIONS && job != Job::Move
+}
+
+pub(crate) fn last_failure(facts: &Facts<'_>, job: Job, region: &str) -> Option<String> {
+    let streak = facts.streak(job, region);
+    let EndedTask { run, failure, .. } = streak.first()?;
+    match failure {
+        Some(why) => Some(format!("{run} has failed in {region}: {why}")),
+        None => (streak.len() >= MAX_REPETITIONS).then(|| {
+            format!("{run} has succeeded in {region}, like the runs before it, but its effect does not last")
+        }),
+    }
+}
+
+pub(crate) fn status_failure(facts: &Facts<'_>, region: &str) -> Option<Finding> {
+    let StatusFailure { why, since_ms, .. } =
+        facts.side(region).failure.as_ref().filter(|_| facts.service.has_agent(region))?;
+    let text = format!("`status` of {} fails in {region}: {why}", facts.service.name);
+    Some(finding(facts.now_ms >= since_ms + PATIENCE_MS, text, show(facts)))
+}
+
+/// A verb that fails on a side that is not yet as it should be.
+pub(super) fn failing_verb(facts: &Facts<'_>, region: &str) -> Option<Finding> {
+    let service = &facts.service;
+    if let Some(found) = status_failure(facts, region) {
+        return Some(found);
+    }
+    let is_unfinished = |job: &Job| match job {
+        Job::Route => service.record.routed.as_deref() != Some(region),
+        Job::Synchronize => facts.commits() != Some(Commits::Synchronous),
+        Job::Stop => !facts.is(region, Role::Stopped),
+        _ if facts.has_data() => !service.follows(region),
+        _ => facts.beside() == Some(region),
+    };
+    let jobs: &[Job] = match region == facts.writer {
+        true => &[Job::Route, Job::Synchronize],
+        false if facts.has_data() => &[Job::Follow, Job::Stop, Job::Start],
+        false => &[Job::Stop, Job::Move],
+    };
+    let (job, why) = jobs
+        .iter()
+        .filter(|job| is_unfinished(job))
+        .find_map(|job| Some((*job, last_failure(facts, *job, region)?)))?;
+    Some(finding(keeps_failing(facts, job, region), why, show(facts)))
+}

@@ -1,0 +1,102 @@
+//! The runs of a managed service: which are at work, which keep failing, and when one is due again.
+
+use std::collections::VecDeque;
+
+use baton_engine::managed::{Commits, EndedTask, Task};
+use baton_plan::managed::Job;
+
+use crate::facts::{Facts, MINUTE_MS};
+
+const MAX_BACKOFF_MS: u64 = 30_000;
+/// Runs that begin within this time of each other's end are repetitions.
+const STREAK_GAP_MS: u64 = MAX_BACKOFF_MS + 10_000;
+/// Crashes and moves are counted over this time.
+const WINDOW_MS: u64 = 10 * MINUTE_MS;
+const MAX_IN_WINDOW: usize = 3;
+
+impl<'a> Facts<'a> {
+    pub(crate) fn moving(&self) -> Option<&'a Task> {
+        self.state.managed_move(self.service.name).map(|(_, task)| task)
+    }
+
+    /// The run with which Baton leaves the writer by itself, until its promotion begins.
+    pub(crate) fn failover(&self) -> Option<(&'a str, &'a Task)> {
+        let moving = self.state.managed_move(self.service.name);
+        moving.filter(|(_, task)| task.is_automatic && task.from == self.writer && task.side != task.from)
+    }
+
+    /// Whether `route` has pointed clients at the writer, if the service has that command.
+    pub(crate) fn is_routed(&self) -> bool {
+        self.service.record.routed.as_deref() == Some(self.writer) || !self.service.file.has_plan(Job::Route)
+    }
+
+    /// Whether a run or an attempt is at work on a side. `route` changes no server, so it holds up only itself.
+    pub(crate) fn is_busy(&self, region: &str, job: Job) -> bool {
+        let conflicts = |task: &Task| task.side == region && (task.job == Job::Route) == (job == Job::Route);
+        self.side(region).is_changing() || self.service.record.tasks.values().any(conflicts)
+    }
+
+    /// The latest runs of a job on a side that have repeated each other, the newest first.
+    pub(crate) fn streak(&self, job: Job, region: &str) -> Vec<&'a EndedTask> {
+        let running = self.service.record.tasks.values().find(|task| task.job == job && task.side == region);
+        let mut next_ms = running.map_or(self.now_ms, |task| task.began_ms);
+        let own = self.ended().iter().rev().filter(|one| one.task.job == job && one.task.side == region);
+        // A new primary is a new reason to follow.
+        own.take_while(|one| job != Job::Follow || one.task.from == self.writer)
+            .take_while(|one| {
+                std::mem::replace(&mut next_ms, one.task.began_ms) <= one.ended_ms + STREAK_GAP_MS
+            })
+            .collect()
+    }
+
+    /// Whether a run may begin now. Each repetition waits twice as long, also after a success that has not lasted.
+    pub(crate) fn is_due(&self, job: Job, region: &str) -> bool {
+        let mut streak = self.streak(job, region);
+        // Clients wait for this one.
+        if job == Job::Synchronize && self.commits() == Some(Commits::Blocked) {
+            streak = streak.into_iter().take_while(|one| one.failure.is_some()).collect();
+        }
+        let backoff_ms = (500_u64 << streak.len().min(8)).min(MAX_BACKOFF_MS);
+        self.service.file.has_plan(job)
+            && (self.service.has_agent(region) || matches!(job, Job::Drain | Job::Admit))
+            && !self.is_busy(region, job)
+            && streak.first().is_none_or(|last| self.now_ms >= last.ended_ms + backoff_ms)
+    }
+
+    pub(crate) fn has_just_failed(&self, job: Job, region: &str) -> bool {
+        self.streak(job, region).first().is_some_and(|last| last.failure.is_some())
+    }
+
+    fn ended(&self) -> &'a VecDeque<EndedTask> {
+        &self.service.record.ended
+    }
+
+    /// Whether three of these runs had ended within the ten minutes up to this time.
+    fn happens_often(&self, at_ms: u64, counts: impl Fn(&EndedTask) -> bool) -> bool {
+        let recent =
+            self.ended().iter().filter(|one| (one.ended_ms..one.ended_ms + WINDOW_MS).contains(&at_ms));
+        recent.filter(|one| counts(one)).count() >= MAX_IN_WINDOW
+    }
+
+    /// Whether Baton has moved the service three times in ten minutes. One that is `beside` another only follows that.
+    pub(crate) fn is_flapping(&self) -> bool {
+        self.service.file.beside.is_none() && self.happens_often(self.now_ms, is_failover)
+    }
+
+    /// Whether the failover before the last one was already the third in ten minutes.
+    pub(crate) fn has_flapped_before(&self) -> bool {
+        let before = self.ended().iter().rev().filter(|one| is_failover(one)).nth(1);
+        before.is_some_and(|before| self.happens_often(before.ended_ms, is_failover))
+    }
+
+    /// Whether Baton has started the writer three times in ten minutes.
+    pub(crate) fn keeps_crashing(&self) -> bool {
+        self.happens_often(self.now_ms, |EndedTask { task, .. }| {
+            task.job == Job::Start && task.side == self.writer && task.from == self.writer
+        })
+    }
+}
+
+fn is_failover(EndedTask { task, failure, .. }: &EndedTask) -> bool {
+    task.job == Job::Move && task.is_automatic && task.from != task.side && failure.is_none()
+}

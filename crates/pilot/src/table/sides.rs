@@ -1,0 +1,131 @@
+//! The rows for each side other than the writer: they close it, stop it, or make it a copy.
+
+use baton_engine::managed::{Order, Role, Standing, Task};
+use baton_lease::Health as Ports;
+use baton_plan::managed::Job;
+
+use super::{RESTART_GRACE_MS, run};
+use crate::facts::{Facts, MINUTE_MS};
+use crate::verdict::Verdict::{self, Pass, Wait};
+use crate::verdict::Why;
+
+/// A copy gets this time to connect to a writer that serves.
+const RECONNECT_MS: u64 = 8000;
+/// A copy may need this long for its recovery.
+const RECOVERY_MS: u64 = 10 * MINUTE_MS;
+/// A copy that stops after each of these starts is rebuilt.
+const MAX_STARTS: usize = 3;
+
+pub(super) fn close_primary<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
+    let may_write = facts.is(region, Role::Primary) || facts.side(region).standing == Standing::Diverged;
+    if may_write && facts.has_data() && facts.service.is_open(region) {
+        Verdict::act(Order::Close(region.into()), Why::SecondPrimary)
+    } else {
+        Pass
+    }
+}
+
+/// Without data, the old side serves until the new one does, and clients are routed there.
+pub(super) fn stop_primary<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
+    let side = facts.side(region);
+    let was_primary = side.status.as_ref().is_some_and(|last| last.role == Role::Primary);
+    let hangs = was_primary && side.failure.is_some() && side.is_current();
+    let has_no_clients = facts.has_data() || facts.is_sound() && facts.is_routed();
+    if has_no_clients && (facts.is(region, Role::Primary) || hangs) {
+        run(facts, Job::Stop, region, Why::SecondPrimary)
+    } else {
+        Pass
+    }
+}
+
+/// It does not wait for a writer, because the copy may have to take over.
+pub(super) fn start_copy<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
+    let (record, side) = (facts.service.record, facts.side(region));
+    let was_copy = match side.standing {
+        Standing::Copy => true,
+        Standing::Stale => record.has_lineage(region) && !record.is_promoting(),
+        _ => false,
+    };
+    if !was_copy || !facts.is(region, Role::Stopped) {
+        return Pass;
+    }
+    let is_broken = side.position().is_none()
+        || facts.has_just_failed(Job::Start, region)
+        || facts.streak(Job::Start, region).len() >= MAX_STARTS;
+    // A start closes the copy with a new permit. Waiting could not end that one, if its holder is gone and never confirms it.
+    let is_witness = facts.holds_permit(facts.writer) && facts.service.is_witness(region);
+    if is_broken && facts.is_sound() {
+        Pass
+    } else if is_witness && facts.ports(facts.writer) == Ports::RunOut {
+        Verdict::act(Order::Close(facts.writer.into()), Why::Witness)
+    } else if is_witness {
+        Wait(Why::Witness)
+    } else if facts.age_ms(region) < RESTART_GRACE_MS {
+        Wait(Why::Stopped)
+    } else {
+        run(facts, Job::Start, region, Why::Stopped)
+    }
+}
+
+pub(super) fn follow<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
+    let service = &facts.service;
+    if !facts.is_sound() {
+        return Pass;
+    }
+    let mut tasks = service.record.tasks.iter();
+    if let Some((id, _)) = tasks.find(|(_, task)| task.side == region && is_obsolete(facts, task)) {
+        return if facts.state.goes_on(id) {
+            Verdict::act(Order::Cancel(id.clone()), Why::Obsolete(id))
+        } else {
+            Pass
+        };
+    }
+    let is_needed = facts.has_data() && !service.follows(region) && has_had_time_to_connect(facts, region);
+    if is_needed && may_change(facts, region) {
+        run(facts, Job::Follow, region, Why::NotFollowing)
+    } else {
+        Pass
+    }
+}
+
+/// These may hang: the start of a former writer or of a damaged copy, and a copy whose source has gone away.
+fn is_obsolete(facts: &Facts<'_>, task: &Task) -> bool {
+    match task.job {
+        Job::Start => task.from == task.side || facts.now_ms >= task.began_ms + RECOVERY_MS,
+        Job::Follow => task.began_ms < facts.side(facts.writer).restarted_ms,
+        _ => false,
+    }
+}
+
+/// Only time in which the writer was seen to serve counts. It may have died together with the copy's connection.
+fn has_had_time_to_connect(facts: &Facts<'_>, region: &str) -> bool {
+    let (side, writer) = (facts.side(region), facts.side(facts.writer));
+    let may_connect =
+        facts.service.record.has_lineage(region) && matches!(side.standing, Standing::Copy | Standing::Stale);
+    let patience_ms = match facts.service.role(region) {
+        None => return false,
+        Some(Role::Starting) => RECOVERY_MS,
+        Some(Role::Standby) if may_connect => RECONNECT_MS,
+        Some(_) => 0,
+    };
+    writer.asked_ms >= side.since_ms.max(writer.since_ms) + patience_ms
+}
+
+fn may_change(facts: &Facts<'_>, region: &str) -> bool {
+    let (service, record) = (&facts.service, facts.service.record);
+    // Whatever keeps clients from the writer can keep the copy from it too, and that copy may have to take over.
+    let is_successor = facts.fails_clients() && service.obstacle(region).is_none();
+    // Of the copies that could take over, one at a time is changed.
+    let is_copy = |region: &str| record.sides.get(region).is_some_and(|side| side.standing == Standing::Copy);
+    let is_queued =
+        is_copy(region) && record.tasks.values().any(|task| task.job == Job::Follow && is_copy(&task.side));
+    service.has_keeper(region) && !facts.side(region).has_own_commits() && !is_successor && !is_queued
+}
+
+pub(super) fn open_copy<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
+    let is_needed = facts.service.follows(region)
+        && !facts.service.is_open(region)
+        && !facts.is_busy(region, Job::Follow);
+    let is_settled = facts.holds_permit(facts.writer) && facts.moving().is_none();
+    if is_needed && is_settled { Verdict::act(Order::Open(region.into()), Why::Closed) } else { Pass }
+}

@@ -1,0 +1,94 @@
+//! Which side would take over from the writer, or what keeps the best one from that.
+
+use baton_engine::managed::{Role, Standing};
+use baton_engine::services::Obstacle;
+use baton_lease::Health as Ports;
+use baton_plan::managed::Job;
+
+use crate::facts::Facts;
+
+/// The best side, and whether it can become the writer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Takeover<'a> {
+    /// It can, within the objective.
+    Possible(&'a str),
+    /// The regions that the writer does not serve do not reach it either.
+    Unreachable(&'a str),
+    Obstructed(&'a str, Obstacle),
+    /// The writer has lost data, and this is the best other side. It has less, or has shown none.
+    OnlyWriter(&'a str),
+    /// The file has no other side for that, or the service only follows another one.
+    Nobody,
+}
+
+impl<'a> Facts<'a> {
+    pub(crate) fn takeover(&self) -> Takeover<'a> {
+        let (service, writer) = (&self.service, self.writer);
+        // A writer that has lost data waits a minute for a copy.
+        let competes =
+            self.has_data() && !service.is_whole(writer) && self.is_overdue() && self.is_fit(writer);
+        let others = self.others().filter(|region| service.may_take_over(region));
+        let Some(best) = others.chain(competes.then_some(writer)).min_by_key(|region| self.rank(region))
+        else {
+            return Takeover::Nobody;
+        };
+        match best {
+            _ if self.is_fit(best) => Takeover::Possible(best),
+            _ if !self.would_help(best) => Takeover::Unreachable(best),
+            _ if service.file.beside.is_some() => Takeover::Nobody,
+            _ if self.has_lost_data() && self.has_less_than_writer(best) => Takeover::OnlyWriter(best),
+            _ => Takeover::Obstructed(best, self.obstacle_for_person(best)),
+        }
+    }
+
+    /// Whether Baton may replace the writer without a person. After three failovers, the canary's word is not enough.
+    pub(crate) fn may_fail_over(&self) -> bool {
+        let writer = self.writer;
+        let is_plainly_down = match self.service.role(writer) {
+            Some(Role::Stopped | Role::Standby) => true,
+            _ if self.has_data() => !self.holds_permit(writer) || self.ports(writer) == Ports::RunOut,
+            _ => !self.answers(writer),
+        };
+        self.service.file.is_automatic
+            && self.missing_need().is_none()
+            && (is_plainly_down || !self.is_flapping())
+    }
+
+    /// The better successor has the lower rank.
+    fn rank(&self, region: &str) -> impl Ord + use<> {
+        let is_fit = self.is_fit(region);
+        let has_failed = is_fit && self.has_just_failed(Job::Move, region);
+        (
+            !is_fit,
+            has_failed,
+            self.side(region).position().is_none(),
+            !self.answers(region),
+            self.service.rank(region),
+        )
+    }
+
+    fn is_fit(&self, region: &str) -> bool {
+        self.service.file.beside.is_none()
+            && self.service.obstacle(region).is_none()
+            && self.would_help(region)
+    }
+
+    /// If both losses are unknown, the higher position is the best guess.
+    fn has_less_than_writer(&self, region: &str) -> bool {
+        let Some(position) = self.side(region).position() else { return true };
+        let loss_ms = |region: &str| self.service.loss_ms(region).unwrap_or(u64::MAX);
+        self.service.role(region).is_some()
+            && loss_ms(self.writer) <= loss_ms(region)
+            && Some(position) < self.side(self.writer).position()
+    }
+
+    /// A person can accept the loss of a side that is stopped, because the move starts it.
+    pub(crate) fn obstacle_for_person(&self, region: &str) -> Obstacle {
+        match self.service.obstacle(region) {
+            Some(Obstacle::NotRunning) if self.side(region).standing != Standing::Copy => {
+                Obstacle::Loss(None)
+            }
+            obstacle => obstacle.unwrap_or(Obstacle::Loss(self.service.loss_ms(region))),
+        }
+    }
+}
