@@ -48,6 +48,10 @@ pub(crate) enum Fault {
     /// The same, and its unit starts it.
     OlderDiskAndRestart(usize),
     PromoteByHand(usize),
+    /// Its next `promote` fails without an effect.
+    RefusePromotion(usize),
+    /// Its next `promote` works, and reports a failure.
+    MisreportPromotion(usize),
     /// Its verbs go on.
     KillAgent(usize),
     /// The verbs that have begun there act only after the repair.
@@ -86,6 +90,8 @@ impl Fault {
             OlderDisk,
             OlderDiskAndRestart,
             PromoteByHand,
+            RefusePromotion,
+            MisreportPromotion,
             KillAgent,
             Stall,
             KillKeeper,
@@ -182,6 +188,9 @@ impl World {
                 let server = &mut self.hosts[side].server;
                 (server.is_primary, server.is_stray, server.source, server.lineage) =
                     (true, true, None, Some(now_ms + 1));
+            }
+            RefusePromotion(side) | MisreportPromotion(side) if self.hosts[side].flaw.is_none() => {
+                self.hosts[side].flaw = Some(fault)
             }
             KillAgent(side) if !self.hosts[side].agent.is_dead => self.hosts[side].agent.is_dead = true,
             Stall(side) if !self.hosts[side].agent.attempts.is_empty() => {

@@ -27,6 +27,10 @@ pub(crate) enum Harm {
     RepeatedPromotion,
     /// More than the objective is lost, and nobody has accepted that.
     UnacceptedLoss,
+    /// A promotion loses more than it has announced.
+    FalseAnnouncement,
+    /// More is lost than the receipts say.
+    FalseReceipt,
     UnannouncedDiscard,
     /// The side that serves is stopped, and nobody has asked for a move.
     StoppedWriter,
@@ -54,6 +58,10 @@ pub(crate) enum Harm {
 pub(crate) struct Ledger {
     /// The log of the side that has last committed with Baton's leave.
     owed: Vec<Commit>,
+    /// The loss that promotions have announced since the last commit.
+    announced_ms: u64,
+    /// The time of all commits that are lost.
+    lost_ms: u64,
     pub(crate) has_accepted_loss: bool,
     /// A person has allowed a side to discard commits.
     pub(crate) has_consent: bool,
@@ -61,14 +69,18 @@ pub(crate) struct Ledger {
 }
 
 impl Ledger {
-    /// Whether a log lacks the commits of a longer time than the objective.
-    pub(crate) fn is_beyond_objective(&self, log: &[Commit], rpo_ms: u64) -> bool {
+    /// The time of the commits that a log lacks. A single one counts as a millisecond.
+    fn lacking_ms(&self, log: &[Commit]) -> u64 {
         if self.owed.last().is_none_or(|last| log.get(self.owed.len() - 1) == Some(last)) {
-            return false;
+            return 0;
         }
         let kept = self.owed.iter().zip(log).take_while(|(owed, own)| owed == own).count();
         let lost = &self.owed[kept..];
-        lost[lost.len() - 1].at_ms - lost[0].at_ms >= rpo_ms
+        lost[lost.len() - 1].at_ms - lost[0].at_ms + 1
+    }
+
+    pub(crate) fn is_beyond_objective(&self, log: &[Commit], rpo_ms: u64) -> bool {
+        self.lacking_ms(log) > rpo_ms
     }
 }
 
@@ -115,6 +127,8 @@ impl World {
         self.require(is_alone, Harm::TwoWriters);
         let log = &self.hosts[side].server.log;
         let is_lost = self.ledger.is_beyond_objective(log, self.rpo_ms());
+        self.ledger.lost_ms += self.ledger.lacking_ms(log);
+        self.ledger.announced_ms = 0;
         if self.ledger.owed.len() != log.len() || self.ledger.owed.last() != log.last() {
             self.ledger.owed.clone_from(log);
         }
@@ -144,6 +158,30 @@ impl World {
             }
             _ => {}
         }
+    }
+
+    /// Judges a promotion that has just taken effect. A restore forgets its announcement.
+    pub(crate) fn judge_announcement(&mut self, side: usize) {
+        let record = self.state.managed("shop", self.now()).expect("a service").record;
+        let tasks = record.tasks.values().chain(record.ended.iter().rev().map(|ended| &ended.task));
+        let announced = tasks.filter(|task| task.side == REGIONS[side]).find_map(|task| task.loss_ms);
+        let announced_ms = announced.map_or(0, |ms| ms.unwrap_or(u64::MAX));
+        self.ledger.announced_ms = self.ledger.announced_ms.saturating_add(announced_ms);
+        let is_true = self.ledger.lacking_ms(&self.hosts[side].server.log) <= self.ledger.announced_ms;
+        self.require(
+            is_true || self.may_hide_loss() || self.has(|fault| *fault == Fault::Restore),
+            Harm::FalseAnnouncement,
+        );
+    }
+
+    /// Only a world with a canary records outages. A disk can lose commits without any move.
+    fn judge_receipts(&mut self) {
+        let outages = &self.state.service("shop").expect("a service").1.clients().outages;
+        let losses = outages.iter().filter_map(|outage| Some(outage.announced_ms?.unwrap_or(u64::MAX)));
+        let is_true = self.ledger.lost_ms <= losses.fold(0, u64::saturating_add);
+        let is_exempt =
+            !self.setting.has_canary() || self.may_hide_loss() || self.has(|fault| *fault == Fault::Restore);
+        self.require(is_true || is_exempt, Harm::FalseReceipt);
     }
 
     /// The copy that must take over from the first primary, if no fault has struck the copies or Baton's view of them.
@@ -210,7 +248,7 @@ impl World {
                 if self.members().count() < self.hosts.len() {
                     self.add_sides();
                 } else if self.whole().is_some() || self.ledger.harm.is_some() {
-                    return;
+                    return self.judge_receipts();
                 }
                 asked_ms = if self.question().is_some() { asked_ms + TICK_MS } else { 0 };
                 if asked_ms >= ANSWER_MS {
@@ -291,6 +329,10 @@ impl Setting {
 
     pub(crate) fn sides(self) -> usize {
         if matches!(self, Setting::Three | Setting::SynchronousThree) { 3 } else { 2 }
+    }
+
+    pub(crate) fn has_canary(self) -> bool {
+        self == Setting::WithCanary
     }
 
     pub(crate) fn is_synchronous(self) -> bool {

@@ -58,6 +58,8 @@ pub(crate) struct Host {
     pub(crate) is_slow: bool,
     /// The file of the service leaves it out.
     pub(crate) is_removed: bool,
+    /// The fault of its next `promote`.
+    pub(crate) flaw: Option<Fault>,
     pub(crate) server: Server,
     pub(crate) keeper: KeeperHost,
     pub(crate) agent: Agent,
@@ -94,12 +96,17 @@ pub(crate) struct World {
 impl World {
     /// A service that has served for a while, unless these rows cannot get it there.
     pub(crate) fn new(setting: Setting, rows: &'static [Row]) -> World {
+        World::in_version(NEWEST, setting, rows)
+    }
+
+    pub(crate) fn in_version(version: u32, setting: Setting, rows: &'static [Row]) -> World {
         let hosts = (0..setting.sides()).map(|side| Host {
             is_off: false,
             is_cut: false,
             is_blocked: false,
             is_slow: false,
             is_removed: false,
+            flaw: None,
             server: Server::first(side),
             keeper: KeeperHost::new(REGIONS[side]),
             agent: Agent::default(),
@@ -108,7 +115,7 @@ impl World {
         let mut world = World {
             setting,
             rows,
-            state: State::new(NEWEST),
+            state: State::new(version),
             backup: None,
             leader: Leader::new(0),
             has_quorum: true,
@@ -448,8 +455,16 @@ impl World {
                 server.awaits.sort_unstable();
             }
             "promote" if server.role(now_ms) == Role::Standby => {
+                let flaw = host.flaw.take();
+                if flaw == Some(Fault::RefusePromotion(side)) {
+                    return Err(1);
+                }
                 (server.is_primary, server.source, server.streams, server.lineage) =
                     (true, None, false, Some(now_ms));
+                self.judge_announcement(side);
+                if flaw.is_some() {
+                    return Err(1);
+                }
             }
             "follow" if let Some(source) = source => {
                 let discards_all = has("BATON_DISCARD", "all");
@@ -517,13 +532,14 @@ impl World {
             is_blocked,
             is_slow,
             is_removed,
+            flaw,
             server,
             keeper,
             agent,
             has_application,
         } in &self.hosts
         {
-            (is_slow, is_removed).hash(hasher);
+            (is_slow, is_removed, flaw).hash(hasher);
             (
                 is_off,
                 is_cut,

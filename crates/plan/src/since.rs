@@ -308,4 +308,9 @@ changes! {
     AUDITED_ANSWERS = 6 => audits_answers;
     /// Naming a plan as `move` or `join`, and entering a set, need the role `author` there.
     OWNED_MOVES = 6 => guards_ownership;
+
+    // Cluster version 7.
+
+    /// A promotion that fails or stays open lowers no later loss, and a receipt covers all moves of its outage.
+    WHOLE_LOSSES = 7 => keeps_whole_losses;
 }

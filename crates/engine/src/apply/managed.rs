@@ -1,5 +1,6 @@
 //! Applies the commands about managed services.
 
+mod answers;
 mod attempts;
 mod files;
 mod orders;

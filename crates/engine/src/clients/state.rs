@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use baton_plan::since::Rules;
 use serde::{Deserialize, Serialize};
 
 use crate::log::Stamp;
@@ -82,7 +83,7 @@ pub struct Outage {
     pub cause: String,
     /// The runs that have changed the service meanwhile.
     pub runs: Vec<String>,
-    /// The largest loss that they have announced, if they promoted a copy. The inner value is `None` if that is unknown.
+    /// The sum of the losses that they have announced, if they promoted a copy. The inner value is `None` if that is unknown.
     pub announced_ms: Option<Option<u64>>,
     /// One for each region whose canary had succeeded before.
     pub receipts: Vec<Receipt>,
@@ -150,6 +151,13 @@ impl Outage {
             announced_ms,
             receipts,
         }
+    }
+
+    /// Older cluster versions keep only the largest loss.
+    fn add_loss(&mut self, loss_ms: Option<Option<u64>>, sums: bool) {
+        let combine = if sums { u64::saturating_add } else { u64::max };
+        self.announced_ms =
+            self.announced_ms.into_iter().chain(loss_ms).reduce(|one, other| Some(combine(one?, other?)));
     }
 
     /// Whether Baton has found it only after a shorter lapse, and has guessed its times.
@@ -236,13 +244,20 @@ impl Clients {
         self.outages.back().and_then(|last| last.ended).map_or(self.since_wall_ms, |ended| ended.wall_ms)
     }
 
-    pub(crate) fn begin_outage(&mut self, began_wall_ms: i64, sides: Vec<String>, cause: &str, now: Stamp) {
+    pub(crate) fn begin_outage(
+        &mut self,
+        began_wall_ms: i64,
+        sides: Vec<String>,
+        cause: &str,
+        now: Stamp,
+        rules: Rules,
+    ) {
         if self.open_outage().is_some() {
             return;
         }
         let began_wall_ms = began_wall_ms.min(now.wall_ms).max(self.floor_wall_ms());
         self.outages.push_back(Outage::new(began_wall_ms, now.time_ms, sides, cause));
-        self.attach_runs();
+        self.attach_runs(rules);
     }
 
     pub(crate) fn end_outage(&mut self, receipts: &[Receipt], now: Stamp, retention: Retention) {
@@ -286,24 +301,31 @@ impl Clients {
         }
     }
 
-    pub(crate) fn note_run(&mut self, run: EndedRun) {
+    pub(crate) fn note_run(&mut self, run: EndedRun, rules: Rules) {
         self.runs.push_back(run);
         if self.runs.len() > MAX_RUNS {
             self.runs.pop_front();
         }
-        self.attach_runs();
+        self.attach_runs(rules);
     }
 
-    fn attach_runs(&mut self) {
+    /// Notes that the `promote` of a run has taken effect, although it reported a failure.
+    pub(crate) fn note_late_promotion(&mut self, id: &str, loss_ms: Option<u64>) {
+        let Some(run) = self.runs.iter_mut().find(|run| run.id == id && run.announced_ms.is_none()) else {
+            return;
+        };
+        run.announced_ms = Some(loss_ms);
+        if let Some(outage) = self.outages.iter_mut().rfind(|outage| outage.runs.contains(&run.id)) {
+            outage.add_loss(run.announced_ms, true);
+        }
+    }
+
+    fn attach_runs(&mut self, rules: Rules) {
         let Some(outage) = self.outages.back_mut() else { return };
         for run in &self.runs {
             if outage.overlaps(run.began_wall_ms, run.ended_wall_ms) && !outage.runs.contains(&run.id) {
                 outage.runs.push(run.id.clone());
-                outage.announced_ms = outage
-                    .announced_ms
-                    .into_iter()
-                    .chain(run.announced_ms)
-                    .max_by_key(|ms| ms.unwrap_or(u64::MAX));
+                outage.add_loss(run.announced_ms, rules.keeps_whole_losses());
             }
         }
         outage.runs.drain(..outage.runs.len().saturating_sub(MAX_RUNS));
@@ -314,6 +336,8 @@ impl Clients {
 mod tests {
     use super::*;
 
+    const RULES: Rules = Rules::of(baton_plan::stored::NEWEST);
+
     fn at(seconds: u64) -> Stamp {
         Stamp { time_ms: seconds * 1000, wall_ms: (seconds * 1000).cast_signed() }
     }
@@ -322,7 +346,7 @@ mod tests {
         let mut clients = Clients::default();
         clients.watch(at(1));
         for (began, ended) in times {
-            clients.begin_outage(at(began).wall_ms, Vec::new(), "", at(began));
+            clients.begin_outage(at(began).wall_ms, Vec::new(), "", at(began), RULES);
             clients.end_outage(&[], at(ended), retention);
         }
         clients
@@ -339,7 +363,7 @@ mod tests {
                 acknowledged: 1,
                 missing: None,
             };
-            clients.begin_outage(at(second).wall_ms, Vec::new(), "", at(second));
+            clients.begin_outage(at(second).wall_ms, Vec::new(), "", at(second), RULES);
             clients.end_outage(&[receipt], at(second + 5), Retention::default());
             clients.keeps_relapsing(at(second + 5).time_ms)
         };
@@ -374,7 +398,7 @@ mod tests {
     fn a_lapse_corrects_an_outage_that_was_found_only_at_its_end() {
         for (found, downtime_ms) in [(48, 10_000), (43, 25_000)] {
             let mut clients = with_outages([], Retention::default());
-            clients.begin_outage(at(36).wall_ms, Vec::new(), "", at(found));
+            clients.begin_outage(at(36).wall_ms, Vec::new(), "", at(found), RULES);
             clients.end_outage(&[], at(61), Retention::default());
             clients.insert_lapse(at(38).wall_ms, at(48), Vec::new(), Retention::default());
             assert_eq!(clients.downtime(at(100).wall_ms).1, downtime_ms);
@@ -394,12 +418,30 @@ mod tests {
         let mut clients = with_outages([], Retention::default());
         for (id, ended_wall_ms) in [("earlier", 5000), ("move", 12_000)] {
             let announced_ms = Some(Some(ended_wall_ms as u64));
-            clients.note_run(EndedRun { id: id.into(), began_wall_ms: 2000, ended_wall_ms, announced_ms });
+            clients.note_run(
+                EndedRun { id: id.into(), began_wall_ms: 2000, ended_wall_ms, announced_ms },
+                RULES,
+            );
         }
-        clients.begin_outage(10_000, Vec::new(), "", at(20));
+        clients.begin_outage(10_000, Vec::new(), "", at(20), RULES);
         assert_eq!(
             (&clients.outages[0].runs, clients.outages[0].announced_ms),
             (&vec!["move".into()], Some(Some(12_000)))
         );
+    }
+
+    #[test]
+    fn an_outage_has_the_losses_of_all_its_moves() {
+        let mut clients = with_outages([(10, 50)], Retention::default());
+        for (id, announced_ms) in [("first", Some(Some(6000))), ("second", Some(Some(2000))), ("late", None)]
+        {
+            clients.note_run(
+                EndedRun { id: id.into(), began_wall_ms: 20_000, ended_wall_ms: 30_000, announced_ms },
+                RULES,
+            );
+        }
+        clients.note_late_promotion("late", Some(500));
+        clients.note_late_promotion("second", Some(2000));
+        assert_eq!(clients.outages[0].announced_ms, Some(Some(8500)));
     }
 }

@@ -1,6 +1,7 @@
 //! What an answer of `status` proves about its side, about the writer, and about a promotion.
 
 use baton_plan::managed::Verb;
+use baton_plan::since::Rules;
 
 use crate::log::Stamp;
 use crate::managed::history::Claim;
@@ -56,6 +57,7 @@ impl ManagedState {
         is_open: bool,
         asked: Stamp,
         now: Stamp,
+        rules: Rules,
     ) {
         let Some(side) = self.sides.get_mut(region) else { return };
         if asked.time_ms <= side.changed_ms.max(side.asked_ms) || side.is_hidden() {
@@ -76,7 +78,10 @@ impl ManagedState {
         }
         if is_writer {
             self.settle_promotion(region, &status, asked.time_ms);
-            self.note_writer(region, &status, asked, now);
+            // After a promotion without effect, this answer says nothing about the writer's history.
+            if self.writer.as_deref() == Some(region) || !rules.keeps_whole_losses() {
+                self.note_writer(region, &status, asked, now);
+            }
         }
         self.check_sides();
         if self.writer.as_deref().is_some_and(|writer| writer != region) {

@@ -158,7 +158,7 @@ pub struct Task {
     pub is_automatic: bool,
     pub(crate) acceptance: Option<Acceptance>,
     /// What its promotion loses, once that has begun. The inner value is `None` if that is unknown.
-    pub(crate) loss_ms: Option<Option<u64>>,
+    pub loss_ms: Option<Option<u64>>,
     /// The copies for which `synchronize` lets commits wait.
     pub(crate) copies: Vec<String>,
     pub(crate) share: Option<ShareChange>,

@@ -33,7 +33,7 @@ impl Transition<'_> {
                 outage.map(|one| one.began_wall_ms).into_iter().chain(of_trigger).min();
             let ended_wall_ms = self.at.stamp.wall_ms;
             let run = EndedRun { id: self.run.id.clone(), began_wall_ms, ended_wall_ms, announced_ms };
-            self.services.change_clients(&name, |clients| clients.note_run(run));
+            self.services.change_clients(&name, |clients| clients.note_run(run, self.rules));
         }
     }
 }

@@ -9,6 +9,7 @@ mod traffic;
 use baton_lease::Lease;
 use baton_plan::canary::Canary;
 use baton_plan::managed::{Job, Managed};
+use baton_plan::since::Rules;
 
 pub use self::obstacle::Obstacle;
 use crate::agents::state::Agent;
@@ -37,6 +38,7 @@ pub struct ManagedService<'a> {
     pub lease: Option<&'a Lease>,
     /// The time.
     pub now: Stamp,
+    rules: Rules,
     canary: Option<&'a Canary>,
     clients: &'a Clients,
     regions: Regions<'a>,
@@ -81,6 +83,7 @@ impl<'a> Records<'a> {
             record: record.managed()?,
             lease,
             now: self.now,
+            rules: self.rules,
             canary: service.canary.as_deref(),
             clients,
             regions: self.regions.clone(),

@@ -1,4 +1,4 @@
-//! Records the answers of `status`, and carries out the pilot's orders as far as they are safe.
+//! Carries out the pilot's orders as far as they are safe.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use baton_plan::service::ServiceDefault;
 
 use crate::apply::start::Start;
 use crate::log::{Answer, Mode, Moment, Rejection, Reply, Request, SYSTEM_OPERATOR, Stamp};
-use crate::managed::{Commits, Order, Question, Report, Role, Standing, Status, Task};
+use crate::managed::{Commits, Order, Question, Report, Role, Standing, Task};
 use crate::run::state::{Heading, Run};
 use crate::services::managed::ManagedService;
 use crate::state::State;
@@ -60,21 +60,6 @@ impl State {
             ended.rev().filter(|one| Job::of_plan(&run.plan).is_some_and(|(_, job)| job == one.task.job));
         own.next().is_some_and(|last| last.run == run.id && last.failure.is_some() && last.task.is_automatic)
             && own.next().is_some_and(|earlier| earlier.failure.is_some())
-    }
-
-    pub(crate) fn record_status(
-        &mut self,
-        at: Moment,
-        (name, region): (&str, &str),
-        asked: Stamp,
-        answer: &Result<Status, String>,
-    ) -> Reply {
-        let service = self.require_managed(name)?;
-        let is_open = service.file.has_data() && service.is_open(region);
-        self.services.change_managed(at, name, Some("its status"), |record| {
-            record.note_status(region, answer.clone(), is_open, asked, at.stamp)
-        });
-        Ok(Answer::Done)
     }
 
     /// Carries out orders, unless the service has changed since the pilot read it.

@@ -20,7 +20,7 @@ impl State {
         if self.service(name).is_some_and(|(_, record)| record.clients().revision != revision) {
             return Err(Rejection::NotCurrent(format!("the canary of {name} has changed")));
         }
-        let (now, term, retention) = (at.stamp, self.leader.term, self.retention);
+        let (now, term, retention, rules) = (at.stamp, self.leader.term, self.retention, self.rules());
         let sides = self.service(name).into_iter().flat_map(|(_, record)| record.wanted_sides());
         let sides = Vec::from_iter(sides.map(str::to_owned));
         match news {
@@ -30,7 +30,7 @@ impl State {
             ClientNews::Began { last_wall_ms, cause } => {
                 let began_ms = last_wall_ms.or_else(|| self.last_served_wall_ms(name)).unwrap_or(now.wall_ms);
                 self.services
-                    .change_clients(name, |clients| clients.begin_outage(began_ms, sides, cause, now));
+                    .change_clients(name, |clients| clients.begin_outage(began_ms, sides, cause, now, rules));
             }
             ClientNews::Ended(receipts) => {
                 self.services.change_clients(name, |clients| clients.end_outage(receipts, now, retention));

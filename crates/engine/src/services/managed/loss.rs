@@ -20,6 +20,10 @@ impl<'a> ManagedService<'a> {
             return Some(0);
         }
         let closed = self.record.sides.get(writer)?.closed.filter(|_| !self.has_gap(writer));
+        // The former writer may have taken writes while this one was an idle copy.
+        if self.record.is_promoting() && self.rules.keeps_whole_losses() {
+            return self.record.loss_ms(region, closed.unwrap_or(self.now));
+        }
         let stopped = self
             .record
             .history

@@ -1,0 +1,40 @@
+//! Records the answers of `status`.
+
+use crate::log::{Answer, Moment, Reply, Stamp};
+use crate::managed::Status;
+use crate::state::State;
+
+impl State {
+    pub(crate) fn record_status(
+        &mut self,
+        at: Moment,
+        (name, region): (&str, &str),
+        asked: Stamp,
+        answer: &Result<Status, String>,
+    ) -> Reply {
+        let (service, rules) = (self.require_managed(name)?, self.rules());
+        let is_open = service.file.has_data() && service.is_open(region);
+        let was_promoting = service.record.is_promoting() && service.writer() == Some(region);
+        self.services.change_managed(at, name, Some("its status"), |record| {
+            record.note_status(region, answer.clone(), is_open, asked, at.stamp, rules)
+        });
+        if was_promoting
+            && rules.keeps_whole_losses()
+            && let Some((run, loss_ms)) = self.late_promotion(name, region)
+        {
+            self.services.change_clients(name, |clients| clients.note_late_promotion(&run, loss_ms));
+        }
+        Ok(Answer::Done)
+    }
+
+    /// The run and its announced loss, if a side has become the writer only after the end of that run.
+    fn late_promotion(&self, name: &str, region: &str) -> Option<(String, Option<u64>)> {
+        let record = self.service(name)?.1.managed()?;
+        let is_open = record.is_promoting() || record.tasks.values().any(|task| task.loss_ms.is_some());
+        if is_open || record.writer.as_deref() != Some(region) {
+            return None;
+        }
+        let last = record.ended.iter().rfind(|ended| ended.task.loss_ms.is_some())?;
+        Some((last.run.clone(), last.task.loss_ms?)).filter(|_| last.task.from != region)
+    }
+}

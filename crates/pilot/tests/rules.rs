@@ -1,0 +1,44 @@
+//! Rules of the engine that no row can replace. Each story does harm in the cluster version before its rule.
+
+use baton_pilot::ROWS;
+use baton_plan::since;
+
+use crate::faults::Fault::{self, *};
+use crate::laws::Harm;
+use crate::world::{Setting, TICK_MS, World};
+
+/// The story at each moment between two calls of `status`. Each fault has the milliseconds that follow it.
+fn play(version: u32, setting: Setting, story: &[(Fault, u64)]) -> [World; 4] {
+    let calm = World::in_version(version, setting, &ROWS);
+    [0, 1, 2, 3].map(|ticks| {
+        let mut world = calm.clone();
+        world.wait(ticks * TICK_MS);
+        for (fault, ms) in story {
+            assert!(world.strike(*fault), "{fault:?} is impossible");
+            world.wait(*ms);
+        }
+        world
+    })
+}
+
+fn require_rule(version: u32, setting: Setting, story: &[(Fault, u64)], harm: Harm) {
+    let find_harm = |version| {
+        play(version, setting, story).into_iter().find_map(|mut world| {
+            world.judge_progress();
+            world.ledger.harm
+        })
+    };
+    assert_eq!([version - 1, version].map(find_harm), [Some(harm), None]);
+}
+
+#[test]
+fn a_promotion_that_fails_does_not_lower_the_loss_of_the_next() {
+    let story = [(RefusePromotion(1), 0), (PowerOff(0), 30_000)];
+    require_rule(since::WHOLE_LOSSES, Setting::WithCanary, &story, Harm::FalseAnnouncement);
+}
+
+#[test]
+fn the_receipt_has_the_loss_of_a_promotion_that_only_seemed_to_fail() {
+    let story = [(MisreportPromotion(1), 0), (Cut(0), 30_000)];
+    require_rule(since::WHOLE_LOSSES, Setting::WithCanary, &story, Harm::FalseReceipt);
+}
