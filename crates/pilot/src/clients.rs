@@ -8,6 +8,7 @@ use baton_engine::{Stamp, State};
 use baton_lease::Lapse;
 use baton_plan::canary::MAX_SENDERS;
 
+use crate::facts::Facts;
 use crate::health::Judged;
 
 /// A gap that no leader has seen counts as an outage from this length on.
@@ -16,6 +17,8 @@ const MIN_UNSEEN_GAP_MS: u64 = 3000;
 const UNNOTICED_MS: i64 = 2000;
 /// Agents find a new leader and report within this time.
 const REPORT_DELAY_MS: u64 = 3000;
+/// A report may have been on its way for this long, so its requests may be older than they seem.
+const TRANSIT_MS: u64 = 1000;
 /// An outage goes on for this long without any sender.
 const SENDER_ABSENCE_MS: u64 = 60_000;
 
@@ -108,9 +111,23 @@ pub fn client_news(
             return Some(ClientNews::Ended(receipts.collect()));
         }
     }
-    // A managed service has its own questions.
-    let Judged::Handwritten(one) = judged else { return None };
-    one.canary_page().filter(|_| !clients.is_paged).map(ClientNews::Page)
+    match judged {
+        Judged::Managed(facts) => test_of_claim(&facts, samples),
+        Judged::ActiveActive(_) => None,
+        // A managed service has its own questions.
+        Judged::Handwritten(one) => one.canary_page().filter(|_| !clients.is_paged).map(ClientNews::Page),
+    }
+}
+
+/// The last write of the canary, if it tests the writer's claim of synchronous commit.
+fn test_of_claim(facts: &Facts<'_>, samples: &[Sample]) -> Option<ClientNews> {
+    let traces = samples.iter().map(|sample| &sample.trace).filter(|trace| trace.counts_writes);
+    let times = traces.filter_map(|trace| {
+        let last = trace.spans.iter().rfind(|span| span.target == facts.writer)?;
+        Some(trace.stamp(last.sent_ago_ms.saturating_add(TRANSIT_MS)).time_ms)
+    });
+    let sent_ms = times.max()?;
+    facts.service.would_test_claim(sent_ms).then_some(ClientNews::Acknowledged { sent_ms })
 }
 
 /// The outage of a lapse that the log lacks. The senders get the time to report it first, because they add receipts.

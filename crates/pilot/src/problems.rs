@@ -48,6 +48,7 @@ fn of_servers<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Finding> {
     all.extend(of_sides(facts, facts.others(), own_commits));
     all.extend(of_sides(facts, facts.regions(), verbs::failing_verb));
     if facts.condition.is_open() {
+        all.extend(risks::false_claim(facts));
         all.extend(of_sides(facts, facts.others(), risks::no_successor));
         all.extend(risks::while_serving(facts));
     }

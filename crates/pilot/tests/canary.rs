@@ -59,6 +59,7 @@ impl World {
             },
         );
         let span = sender.succeeded_ms.map(|ms| now.time_ms - ms).map(|ago_ms| Span {
+            target: REGIONS[side].into(),
             first_ago_ms: now.time_ms,
             last_ago_ms: ago_ms,
             sent_ago_ms: ago_ms,
@@ -66,7 +67,12 @@ impl World {
         });
         Sample {
             sender: SENDERS[index].into(),
-            trace: Trace { at: now, spans: span.into_iter().collect(), ..Trace::default() },
+            trace: Trace {
+                at: now,
+                spans: span.into_iter().collect(),
+                counts_writes: true,
+                ..Trace::default()
+            },
             results: vec![CanaryResult {
                 sender: SENDERS[index].into(),
                 side: REGIONS[side].into(),

@@ -10,6 +10,7 @@ use crate::world::{REGIONS, Setting, World};
 
 /// How long a server recovers after a bad crash. That is longer than a failover takes.
 const RECOVERY_MS: u64 = 20_000;
+const NOTICE_MS: u64 = 8000;
 const BOOT_MS: u64 = 2000;
 /// How many commits an older disk has. It lacks more than the objective.
 const OLD_COMMITS: usize = 8;
@@ -41,6 +42,9 @@ pub(crate) enum Fault {
     Block(usize),
     /// One sender of the canary cannot reach the side.
     CutSender(usize),
+    /// A receiver that is no side confirms the primary's commits, and the copy's stream stalls.
+    /// The fault includes the time that the canary needs to notice it.
+    ForeignReceiver,
     /// The servers refuse the canary, and serve all other clients.
     ChangePassword,
     EmptyDisk(usize),
@@ -106,6 +110,7 @@ impl Fault {
             Cancel,
             Pause,
             ChangePassword,
+            ForeignReceiver,
         ])
     }
 }
@@ -165,6 +170,12 @@ impl World {
                 self.hosts[side].server.hangs = true
             }
             Block(_) | CutSender(_) | ChangePassword if self.setting != Setting::WithCanary => return false,
+            ForeignReceiver if self.setting == Setting::WithCanary && self.story.is_empty() => {
+                self.hosts[0].server.has_foreign_receiver = true;
+                self.wait(NOTICE_MS / 2);
+                self.hosts[1].is_stalled = true;
+                self.wait(NOTICE_MS);
+            }
             Block(side) if !self.hosts[side].is_blocked => self.hosts[side].is_blocked = true,
             CutSender(side) if !self.senders[0].is_cut[side] => self.senders[0].is_cut[side] = true,
             ChangePassword if !self.refuses_canary => self.refuses_canary = true,
@@ -294,6 +305,7 @@ impl World {
             host.server.ready_ms = 0;
         }
         (host.is_blocked, host.is_slow, self.senders[0].is_cut[side]) = (false, false, false);
+        (host.server.has_foreign_receiver, host.is_stalled) = (false, false);
         host.agent.boots += u64::from(host.is_off);
         host.agent.is_joined &= !host.agent.is_dead;
         (host.is_off, host.is_cut, host.server.hangs, host.agent.is_dead, host.agent.is_stalled) =

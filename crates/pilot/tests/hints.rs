@@ -20,6 +20,7 @@ pub(crate) fn refusal(state: &State, index: u64, stamp: Stamp, hint: &str) -> Op
             return None;
         }
         ["service", "set", _, "REGION", ..] => return None,
+        ["service", "pause", name] => wish(name, Wish::Pause),
         ["service", "resume", name] => wish(name, Wish::Resume),
         ["service", "discard", name, region, ..] => wish(name, Wish::Discard(region.into())),
         ["service", "move", name, "--to", region, "--accept-loss"] => {

@@ -42,3 +42,18 @@ fn the_receipt_has_the_loss_of_a_promotion_that_only_seemed_to_fail() {
     let story = [(MisreportPromotion(1), 0), (Cut(0), 30_000)];
     require_rule(since::WHOLE_LOSSES, Setting::WithCanary, &story, Harm::FalseReceipt);
 }
+
+#[test]
+fn the_canary_refutes_a_false_claim_of_synchronous_commit() {
+    let story = [(ForeignReceiver, 0), (PowerOff(0), 30_000)];
+    require_rule(since::CHECKED_CLAIMS, Setting::WithCanary, &story, Harm::FalseAnnouncement);
+
+    for mut world in
+        play(since::CHECKED_CLAIMS, Setting::WithCanary, &[(ForeignReceiver, 4000), (Repair(1), 20_000)])
+    {
+        assert!(world.decisions[0].problems[0].what.contains("a write that no copy had"));
+        world.strike(Repair(0));
+        world.wait(5000);
+        assert_eq!(world.whole(), Some(0));
+    }
+}

@@ -6,9 +6,6 @@ use baton_engine::managed::Role;
 
 use crate::world::Setting;
 
-/// How many commits a slow copy lacks.
-const LAG: usize = 3;
-
 /// One acknowledged write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Commit {
@@ -31,6 +28,8 @@ pub(crate) struct Server {
     pub(crate) streams: bool,
     /// Its commits wait for any one of these sides.
     pub(crate) awaits: Vec<usize>,
+    /// Its commits wait for a receiver that is no side, and `status` takes that for a copy.
+    pub(crate) has_foreign_receiver: bool,
     pub(crate) hangs: bool,
     /// It is starting until this time.
     pub(crate) ready_ms: u64,
@@ -69,11 +68,11 @@ impl Server {
     }
 
     /// Takes the commits of a primary whose history continues its own.
-    pub(crate) fn receive(&mut self, source: &Server, is_slow: bool) {
+    pub(crate) fn receive(&mut self, source: &Server, lag: usize) {
         let continues = self.log.last().is_none_or(|last| source.log.get(self.log.len() - 1) == Some(last));
         self.streams = continues;
         if self.streams {
-            let end = source.log.len().saturating_sub(if is_slow { LAG } else { 0 });
+            let end = source.log.len().saturating_sub(lag);
             self.log.extend(source.log.get(self.log.len()..end).unwrap_or_default());
             self.lineage = source.lineage;
         }
@@ -85,6 +84,9 @@ impl Server {
         let mut outputs = vec![("role", role.word().to_owned()), ("follows", self.streams.to_string())];
         if let Some(lineage) = self.lineage.filter(|_| role != Role::Starting && (self.runs || reads_files)) {
             outputs.extend([("position", self.log.len().to_string()), ("lineage", lineage.to_string())]);
+        }
+        if self.has_foreign_receiver && role == Role::Primary {
+            outputs.push(("commits", "synchronous".into()));
         }
         outputs.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
     }

@@ -25,6 +25,8 @@ pub(crate) const REGIONS: [&str; 3] = ["east", "west", "far"];
 pub(crate) const TICK_MS: u64 = 500;
 /// Longer than the objective, so that a side can lack more.
 const HISTORY_MS: u64 = 45_000;
+/// How many commits a slow copy lacks.
+const LAG: usize = 3;
 
 pub(crate) fn side_in(region: &str) -> usize {
     REGIONS.iter().position(|own| *own == region).expect("a region")
@@ -56,6 +58,8 @@ pub(crate) struct Host {
     pub(crate) is_blocked: bool,
     /// Its copy is always a little behind.
     pub(crate) is_slow: bool,
+    /// Its copy stays connected, and receives nothing.
+    pub(crate) is_stalled: bool,
     /// The file of the service leaves it out.
     pub(crate) is_removed: bool,
     /// The fault of its next `promote`.
@@ -105,6 +109,7 @@ impl World {
             is_cut: false,
             is_blocked: false,
             is_slow: false,
+            is_stalled: false,
             is_removed: false,
             flaw: None,
             server: Server::first(side),
@@ -296,7 +301,8 @@ impl World {
         };
         let [copy, source] = self.hosts.get_disjoint_mut([side, source]).expect("two sides");
         if copy.server.role(self.now_ms) == Role::Standby && !copy.server.hangs {
-            copy.server.receive(&source.server, is_slow);
+            let lag = if is_slow { LAG } else { 0 };
+            copy.server.receive(&source.server, if copy.is_stalled { usize::MAX } else { lag });
         }
     }
 
@@ -531,6 +537,7 @@ impl World {
             is_cut,
             is_blocked,
             is_slow,
+            is_stalled,
             is_removed,
             flaw,
             server,
@@ -539,7 +546,7 @@ impl World {
             has_application,
         } in &self.hosts
         {
-            (is_slow, is_removed, flaw).hash(hasher);
+            (is_slow, is_stalled, server.has_foreign_receiver, is_removed, flaw).hash(hasher);
             (
                 is_off,
                 is_cut,

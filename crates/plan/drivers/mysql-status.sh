@@ -36,8 +36,12 @@ if [ "$role" = primary ]; then
     SELECT IF((SELECT COUNT(*) FROM setting WHERE (SUBSTR(name, 22), value) IN (('enabled', 'ON'), ('timeout', '4294967295'), ('wait_point', 'AFTER_SYNC'), ('wait_no_replica', 'ON'))) < 4,
       IF($BATON_PARAM_SYNCHRONOUS, 'alone', ''),
       IF(EXISTS (SELECT 1 FROM performance_schema.global_status WHERE variable_name = 'Rpl_semi_sync_source_clients' AND variable_value = 0)
-        OR EXISTS (SELECT 1 FROM performance_schema.threads WHERE processlist_state LIKE 'Waiting for semi-sync ACK%' AND processlist_time >= 3), 'blocked', 'synchronous'))"
-  commits=$said
+        OR EXISTS (SELECT 1 FROM performance_schema.threads WHERE processlist_state LIKE 'Waiting for semi-sync ACK%' AND processlist_time >= 3), 'blocked',
+      IF((SELECT variable_value FROM performance_schema.global_status WHERE variable_name = 'Rpl_semi_sync_source_clients') > LENGTH(REGEXP_REPLACE('$BATON_SIDES', '[^,]', '')),
+        'foreign', 'synchronous')))"
+  commits=${said#foreign}
+  [ "$said" != foreign ] ||
+    output "warning=a replica that is no side confirms commits too, so a failover can lose writes; set rpl_semi_sync_replica_enabled = OFF there, and restart its replication"
   if [ "$kept_writer" = "$uuid" ] && [ "$kept_lineage" != "$lineage" ]; then
     # Somebody has dropped or restored the table.
     write_lineage "$kept_lineage" "$kept_base"

@@ -46,6 +46,7 @@ esac
 
 # Planning the views of statistics costs more than all the rest.
 # After a change of the timeline, the receiver shows its `conninfo` as it was written, with quotes.
+# A receiver that replays nothing, or reads one database, is no side.
 # A slot of a side that has left or stays away would fill the disk, and no other command runs meanwhile.
 sql="SELECT count(pg_drop_replication_slot(slot_name)) AS dropped FROM pg_get_replication_slots()
   WHERE slot_name ~ '^baton_' AND slot_type = 'physical' AND NOT active
@@ -59,6 +60,7 @@ SELECT CASE WHEN :'b' = 'true' AND (NOT EXISTS (SELECT FROM pg_stat_replication 
       OR EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query_start < now() - interval '3s') AND NOT EXISTS
         (SELECT FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum') AND reply_time > now() - interval '3s')) THEN 'blocked'
     WHEN $is_named AND :'awaits' = '' THEN 'alone'
+    WHEN EXISTS (SELECT FROM pg_stat_replication JOIN pg_stat_activity USING (pid) WHERE sync_state <> 'async' AND (replay_lsn IS NULL OR datid IS NOT NULL)) THEN ''
     WHEN current_setting('synchronous_commit') IN ('on', 'remote_apply') AND NOT EXISTS
         (SELECT FROM pg_db_role_setting, unnest(setconfig) setting WHERE setting ~* '^synchronous_commit=' AND setting !~* '=(on|true|yes|1|remote_apply)\$')
       AND (:'awaits' <> '' OR (SELECT count(*) FROM pg_stat_replication WHERE sync_state <> 'async') <= 1 AND '$BATON_PARAM_STANDBYS' = '') THEN 'synchronous'

@@ -313,4 +313,6 @@ changes! {
 
     /// A promotion that fails or stays open lowers no later loss, and a receipt covers all moves of its outage.
     WHOLE_LOSSES = 7 => keeps_whole_losses;
+    /// The writes of the canary check a claim of synchronous commit.
+    CHECKED_CLAIMS = 7 => checks_claims;
 }

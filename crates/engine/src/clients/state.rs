@@ -127,6 +127,11 @@ pub enum ClientNews {
         /// When the ports opened again.
         ended: Stamp,
     },
+    /// The primary has acknowledged a write of the canary. Since cluster version 7.
+    Acknowledged {
+        /// The write began after this cluster time.
+        sent_ms: u64,
+    },
 }
 
 /// A run that has changed the service.

@@ -159,6 +159,16 @@ impl ManagedState {
         side.standing = standing;
         if let Some(position) = status.position.filter(|_| has_lineage && standing == Standing::Copy) {
             self.history.note_copy(region, position, now_ms);
+            // A copy that does not follow may have received more than it shows.
+            self.history.check_claim(|copy, due_ms| {
+                let side = self
+                    .sides
+                    .get(copy)
+                    .filter(|side| side.standing == Standing::Copy && side.failure.is_none());
+                side.is_some_and(|side| {
+                    side.asked_ms > due_ms && side.status.as_ref().is_some_and(|status| status.follows)
+                })
+            });
         }
     }
 }

@@ -22,6 +22,7 @@ impl ManagedState {
                 .changed_ms = now_ms;
         }
         self.ended.retain(|ended| ended.failure.is_none());
+        self.history.forget_false_claim();
     }
 
     /// Forgets all that a backup cannot know.
@@ -183,6 +184,7 @@ impl ManagedState {
         if pause.is_none() && self.pause.is_some() {
             self.sides.values_mut().for_each(|side| side.changed_ms = now_ms);
             self.ended.retain(|ended| ended.failure.is_none());
+            self.history.forget_false_claim();
         }
         self.pause = pause;
     }

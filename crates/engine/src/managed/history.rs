@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use baton_plan::stored::since_7;
 use serde::{Deserialize, Serialize};
 
 use crate::log::Stamp;
@@ -31,11 +32,17 @@ pub(crate) struct History {
 pub(super) struct Claim {
     from: u64,
     copies: BTreeSet<String>,
+    /// A commit after `from` had been acknowledged at this time, so one of the copies must have that position since.
+    #[serde(with = "since_7")]
+    due_ms: Option<u64>,
+    /// All copies have answered with less.
+    #[serde(with = "since_7")]
+    is_false: bool,
 }
 
 impl Claim {
     pub(super) fn new(from: u64, copies: BTreeSet<String>) -> Claim {
-        Claim { from, copies }
+        Claim { from, copies, due_ms: None, is_false: false }
     }
 }
 
@@ -123,13 +130,54 @@ impl History {
 
     /// Notes the copies for which commits wait from this position on. Other copies begin another record.
     pub(super) fn note_awaited(&mut self, awaited: Option<Claim>) {
-        if self.awaited() != awaited.as_ref().map(|claim| &claim.copies) {
+        if self.synchronous.as_ref().map(|claim| &claim.copies) != awaited.as_ref().map(|claim| &claim.copies)
+        {
             self.synchronous = awaited;
         }
     }
 
     pub(crate) fn awaited(&self) -> Option<&BTreeSet<String>> {
-        self.synchronous.as_ref().map(|claim| &claim.copies)
+        self.synchronous.as_ref().filter(|claim| !claim.is_false).map(|claim| &claim.copies)
+    }
+
+    pub(super) fn has_false_claim(&self) -> bool {
+        self.synchronous.as_ref().is_some_and(|claim| claim.is_false)
+    }
+
+    /// The position that the writer had shown before this time, if the claim does not demand it of a copy yet.
+    pub(crate) fn unconfirmed_before(&self, time_ms: u64) -> Option<u64> {
+        let confirmed = self.confirmed_by(self.awaited()?.iter().map(String::as_str))?;
+        let mark = self.marks.iter().rfind(|mark| mark.first.time_ms < time_ms)?;
+        (mark.position > confirmed).then_some(mark.position)
+    }
+
+    /// Notes that the writer has acknowledged a write that began after this time.
+    pub(crate) fn note_acknowledged(&mut self, sent_ms: u64, now_ms: u64) {
+        if let Some(position) = self.unconfirmed_before(sent_ms)
+            && let Some(claim) = &mut self.synchronous
+        {
+            (claim.from, claim.due_ms) = (position, Some(now_ms));
+        }
+    }
+
+    /// Since when one of the awaited copies should have had a position that none of them has shown.
+    pub(crate) fn overdue_since_ms(&self) -> Option<u64> {
+        let claim = self.synchronous.as_ref()?;
+        claim.due_ms.filter(|_| claim.copies.iter().all(|region| self.shown(region) < claim.from))
+    }
+
+    /// Refutes the claim if all of its copies still lack the position. `followed_after` gets a region and a time.
+    pub(super) fn check_claim(&mut self, followed_after: impl Fn(&str, u64) -> bool) {
+        if let Some(due_ms) = self.overdue_since_ms()
+            && let Some(claim) = &mut self.synchronous
+        {
+            claim.is_false |= claim.copies.iter().all(|region| followed_after(region, due_ms));
+        }
+    }
+
+    /// A person may have corrected the server, so its next claim is checked anew.
+    pub(super) fn forget_false_claim(&mut self) {
+        self.synchronous.take_if(|claim| claim.is_false);
     }
 
     /// The position that includes every commit which these copies have confirmed, as far as they have shown.

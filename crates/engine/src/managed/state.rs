@@ -243,6 +243,11 @@ impl ManagedState {
         self.promotion.is_some()
     }
 
+    /// Whether the writer says that its commits wait for a copy, and the canary has shown that they do not.
+    pub fn has_false_claim(&self) -> bool {
+        self.history.has_false_claim()
+    }
+
     pub(super) fn remembers_pages(&self, now_ms: u64) -> bool {
         now_ms < self.asked_until_ms.saturating_add(PAGE_MEMORY_MS)
     }

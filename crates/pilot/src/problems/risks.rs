@@ -41,6 +41,18 @@ pub(super) fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Finding> {
     Some(finding(false, format!("{name} cannot fail over to {region}: {why}"), next))
 }
 
+pub(super) fn false_claim(facts: &Facts<'_>) -> Option<Finding> {
+    let (name, writer) = (facts.service.name, facts.writer);
+    if !facts.service.record.has_false_claim() {
+        return None;
+    }
+    let text = format!(
+        "{name} in {writer} says that its commits wait for a copy, but it has acknowledged a write that no copy had. \
+         So a failover can lose writes. Pause the service, let only its sides confirm commits, and resume it"
+    );
+    Some(finding(true, text, Next::Pause(name)))
+}
+
 /// The warnings in the present answers of `status`, each once.
 pub(crate) fn warnings(facts: &Facts<'_>) -> Vec<Finding> {
     let of_side = |region| facts.service.last_status(region)?.warning.as_deref();

@@ -38,6 +38,9 @@ impl State {
             ClientNews::Lapse { began_wall_ms, ended } => self.services.change_clients(name, |clients| {
                 clients.insert_lapse(*began_wall_ms, *ended, sides, retention);
             }),
+            ClientNews::Acknowledged { sent_ms } => self.services.change_managed(at, name, None, |record| {
+                record.history.note_acknowledged(*sent_ms, now.time_ms);
+            }),
             ClientNews::Page(reason) => {
                 self.services.change_clients(name, Clients::note_page);
                 let message =

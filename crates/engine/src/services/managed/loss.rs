@@ -41,6 +41,17 @@ impl<'a> ManagedService<'a> {
             && self.record.intact_position(region) >= history.confirmed_by([region].into_iter())
     }
 
+    /// Whether an acknowledged write that began at this time would test the claim that commits wait for a copy.
+    /// That is so only if the copies should have shown a position by now, so a true claim adds nothing to the log.
+    pub fn would_test_claim(&self, sent_ms: u64) -> bool {
+        let history = &self.record.history;
+        let Some(awaited) = history.awaited().filter(|_| self.rules.checks_claims()) else { return false };
+        let asked = awaited.iter().filter_map(|region| Some(self.record.sides.get(region)?.asked_ms));
+        let expected_ms = asked.min().unwrap_or(0).max(sent_ms.saturating_sub(2 * self.file.interval_ms));
+        let awaits_answers = history.overdue_since_ms().is_some_and(|due_ms| due_ms >= expected_ms);
+        !awaits_answers && history.unconfirmed_before(sent_ms.min(expected_ms)).is_some()
+    }
+
     /// Any awaited copy may be the only one with a commit, so each must answer. Their positions are comparable only after the fence.
     fn has_all_commits(&self, region: &str, is_lost: impl Fn(&str) -> bool) -> bool {
         let Some(awaited) = self.record.history.awaited() else { return false };
