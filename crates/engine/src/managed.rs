@@ -24,6 +24,7 @@ mod state;
 mod status;
 mod topology;
 
+pub(crate) use answers::Surroundings;
 pub use next::Next;
 pub use orders::{Health, Order, Question, Report, Wish};
 pub use share::{FULL_SHARE, Share, Traffic};

@@ -10,6 +10,8 @@ use crate::facts::{Facts, MINUTE_MS};
 /// A writer that seems to serve is replaced after canaries in this many regions have failed for this long.
 const MIN_WITNESSES: usize = 2;
 const UNSERVED_MS: u64 = 15_000;
+/// This much of that time must follow the last start of its server.
+const WARM_UP_MS: u64 = 5000;
 /// The loss that Baton must assume when it replaces a writer that hangs, because that may still take writes.
 pub const HANG_LOSS_MS: u64 = UNSERVED_MS + 5000;
 
@@ -117,19 +119,10 @@ impl<'a> Facts<'a> {
     /// The senders that were not served for long enough, while the writer was open and nobody committed.
     fn witnesses(&self) -> impl Iterator<Item = &'a CanaryFailure> {
         self.canary.witnesses().filter(|failure| {
-            self.quiet_since_ms().is_some_and(|ms| self.now_ms >= ms.max(failure.since_ms) + UNSERVED_MS)
+            let Some(quiet_ms) = self.service.quiet_since_ms() else { return false };
+            let own_ms = self.now_ms.saturating_sub(quiet_ms.max(failure.since_ms));
+            own_ms.max(self.service.unserved_ms()) >= UNSERVED_MS && self.now_ms >= quiet_ms + WARM_UP_MS
         })
-    }
-
-    /// Since when the writer has seemed to serve, without a commit.
-    fn quiet_since_ms(&self) -> Option<u64> {
-        let side = self.service.record.sides.get(self.writer)?;
-        let is_open = matches!(self.ports(self.writer), Ports::Serving | Ports::Unwatched);
-        let may_be_primary = self.is(self.writer, Role::Primary) || side.failure.is_some();
-        if !is_open || !may_be_primary || self.commits() == Some(Commits::Blocked) {
-            return None;
-        }
-        [self.ports_since_ms(), side.committed_ms, side.changed_ms, side.restarted_ms].into_iter().max()
     }
 
     /// Whether the canary is not served, and `status` shows no commit of another client either.

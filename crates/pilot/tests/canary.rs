@@ -1,7 +1,7 @@
 //! Two regions that send the canary. Both always reach the coordinators.
 
 use baton_engine::Command;
-use baton_engine::clients::{CanaryFailure, CanaryResult, Span, Trace};
+use baton_engine::clients::{CanaryFailure, CanaryResult, ClientNews, Span, Trace};
 use baton_pilot::Sample;
 
 use crate::world::{REGIONS, World};
@@ -9,15 +9,23 @@ use crate::world::{REGIONS, World};
 pub(crate) const SENDERS: [&str; 2] = ["north", "south"];
 /// An agent reports a failure after this time without a success.
 const FAILURE_MS: u64 = 3000;
+const RESTART_MS: u64 = 10_000;
 
 #[derive(Clone, Default)]
 pub(crate) struct Sender {
     /// The sides that it cannot reach.
     pub(crate) is_cut: [bool; REGIONS.len()],
+    pub(crate) away_until_ms: u64,
     side: usize,
     succeeded_ms: Option<u64>,
     /// Since when its requests to `side` have failed, and whether they are refused.
     failing: Option<(u64, bool)>,
+}
+
+impl Sender {
+    pub(crate) fn restart(&mut self, now_ms: u64) {
+        *self = Sender { is_cut: self.is_cut, away_until_ms: now_ms + RESTART_MS, ..Sender::default() };
+    }
 }
 
 impl World {
@@ -28,13 +36,20 @@ impl World {
     pub(crate) fn send_canaries(&mut self) {
         let wanted = self.state.service("shop").expect("a service").1.wanted_sides();
         let Some(side) = self.sides().find(|side| wanted.contains(&REGIONS[*side])) else { return };
-        let samples = [0, 1].map(|sender| self.send_canary(sender, side));
+        let present = Vec::from_iter(
+            (0..SENDERS.len()).filter(|sender| self.senders[*sender].away_until_ms <= self.now_ms),
+        );
+        let samples = Vec::from_iter(present.into_iter().map(|sender| self.send_canary(sender, side)));
         let news =
             baton_pilot::client_news(&self.state, "shop", (&samples, true), self.term_began_ms, self.now());
         if let Some(news) = news.filter(|_| self.has_quorum) {
-            let revision = self.state.service("shop").expect("a service").1.clients().revision;
-            self.propose(Command::RecordClients { service: "shop".into(), revision, news });
+            self.record_clients(news);
         }
+    }
+
+    pub(crate) fn record_clients(&mut self, news: ClientNews) {
+        let revision = self.state.service("shop").expect("a service").1.clients().revision;
+        assert!(self.propose(Command::RecordClients { service: "shop".into(), revision, news }));
     }
 
     fn send_canary(&mut self, index: usize, side: usize) -> Sample {
@@ -65,6 +80,7 @@ impl World {
             sent_ago_ms: ago_ms,
             ..Span::default()
         });
+        let result = CanaryResult { sender: SENDERS[index].into(), side: REGIONS[side].into(), failure };
         Sample {
             sender: SENDERS[index].into(),
             trace: Trace {
@@ -73,11 +89,9 @@ impl World {
                 counts_writes: true,
                 ..Trace::default()
             },
-            results: vec![CanaryResult {
-                sender: SENDERS[index].into(),
-                side: REGIONS[side].into(),
-                failure,
-            }],
+            results: Vec::from_iter(
+                (sender.succeeded_ms.is_some() || result.failure.is_some()).then_some(result),
+            ),
         }
     }
 }

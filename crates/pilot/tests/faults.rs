@@ -42,6 +42,8 @@ pub(crate) enum Fault {
     Block(usize),
     /// One sender of the canary cannot reach the side.
     CutSender(usize),
+    /// One sender is away for some seconds, and then begins anew.
+    RestartSender,
     /// A receiver that is no side confirms the primary's commits, and the copy's stream stalls.
     /// The fault includes the time that the canary needs to notice it.
     ForeignReceiver,
@@ -111,6 +113,7 @@ impl Fault {
             Pause,
             ChangePassword,
             ForeignReceiver,
+            RestartSender,
         ])
     }
 }
@@ -169,13 +172,18 @@ impl World {
             Hang(side) if self.hosts[side].server.runs && !self.hosts[side].server.hangs => {
                 self.hosts[side].server.hangs = true
             }
-            Block(_) | CutSender(_) | ChangePassword if self.setting != Setting::WithCanary => return false,
+            Block(_) | CutSender(_) | ChangePassword | RestartSender
+                if self.setting != Setting::WithCanary =>
+            {
+                return false;
+            }
             ForeignReceiver if self.setting == Setting::WithCanary && self.story.is_empty() => {
                 self.hosts[0].server.has_foreign_receiver = true;
                 self.wait(NOTICE_MS / 2);
                 self.hosts[1].is_stalled = true;
                 self.wait(NOTICE_MS);
             }
+            RestartSender => self.senders[0].restart(now_ms),
             Block(side) if !self.hosts[side].is_blocked => self.hosts[side].is_blocked = true,
             CutSender(side) if !self.senders[0].is_cut[side] => self.senders[0].is_cut[side] = true,
             ChangePassword if !self.refuses_canary => self.refuses_canary = true,

@@ -57,3 +57,17 @@ fn the_canary_refutes_a_false_claim_of_synchronous_commit() {
         assert_eq!(world.whole(), Some(0));
     }
 }
+
+#[test]
+fn the_failures_of_the_canary_outlast_a_restart_of_a_sender_or_of_the_server() {
+    let of_sender = [(Hang(0), 8000), (RestartSender, 60_000)];
+    let of_server = [(Block(0), 13_000), (Crash(0), 14_000)];
+    for story in [of_sender, of_server] {
+        let moves = |version| play(version, Setting::WithCanary, &story).map(|world| world.commits(1));
+        assert_eq!(
+            [since::KEPT_EVIDENCE - 1, since::KEPT_EVIDENCE].map(moves),
+            [[false; 4], [true; 4]],
+            "{story:?}"
+        );
+    }
+}

@@ -155,9 +155,8 @@ fn an_accepted_loss_does_not_cover_the_commits_of_a_side_that_has_been_silent_si
 #[test]
 fn an_outage_ends_only_with_a_success_after_the_last_repair() {
     let mut world = World::new(Setting::Database, &ROWS);
-    let revision = world.state.service("shop").expect("a service").1.clients().revision;
     let news = ClientNews::Began { last_wall_ms: None, cause: "a crash".into() };
-    assert!(world.propose(Command::RecordClients { service: "shop".into(), revision, news }));
+    world.record_clients(news);
     world.wait(2000);
     world.strike(Fault::Crash(0));
     world.wait(10_000);
@@ -171,11 +170,10 @@ fn an_outage_ends_only_with_a_success_after_the_last_repair() {
 }
 
 #[test]
-fn a_pause_does_not_end_an_outage() {
+fn a_pause_does_not_end_the_outage_of_a_stopped_server() {
     let mut world = World::new(Setting::Database, &ROWS);
-    let revision = world.state.service("shop").expect("a service").1.clients().revision;
     let news = ClientNews::Began { last_wall_ms: None, cause: "a crash".into() };
-    assert!(world.propose(Command::RecordClients { service: "shop".into(), revision, news }));
+    world.record_clients(news);
     let news = |world: &World| baton_pilot::client_news(&world.state, "shop", (&[], true), 0, world.now());
     world.strike(Fault::Pause);
     world.wait(10_000);
@@ -195,9 +193,8 @@ fn a_lapse_that_no_canary_reports_becomes_one_outage() {
     };
     assert_eq!([news(&world, 2000, 10_000), news(&world, 18_000, 1000)], [None, None]);
 
-    let revision = world.state.service("shop").expect("a service").1.clients().revision;
     let (lapse, now) = (news(&world, 18_000, 10_000).expect("an outage"), world.now());
-    assert!(world.propose(Command::RecordClients { service: "shop".into(), revision, news: lapse }));
+    world.record_clients(lapse);
     let outage = world.state.service("shop").expect("a service").1.clients().outages[0].clone();
     assert_eq!((outage.began_wall_ms, outage.ended), (now.wall_ms - 28_000, Some(now.earlier_by(10_000))));
 
@@ -214,8 +211,7 @@ fn writes_that_a_restart_has_lost_call_a_person_also_after_a_second_outage() {
             Receipt { sender, last: now, first: Some(now), acknowledged: 9, missing: Some(missing) };
         let crash = || ClientNews::Began { last_wall_ms: None, cause: "a crash".into() };
         for news in [crash(), ClientNews::Ended(vec![receipt]), crash(), ClientNews::Ended(Vec::new())] {
-            let revision = world.state.service("shop").expect("a service").1.clients().revision;
-            assert!(world.propose(Command::RecordClients { service: "shop".into(), revision, news }));
+            world.record_clients(news);
         }
         world.tick();
         assert_eq!(world.decisions[0].question.is_some(), is_asking);

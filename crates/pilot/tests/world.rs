@@ -530,7 +530,11 @@ impl World {
         let hasher = &mut DefaultHasher::new();
         (self.has_quorum, self.routed, self.state.reconciliation.epoch).hash(hasher);
         let clients = self.state.service("shop").expect("a service").1.clients();
-        (self.refuses_canary, self.senders.each_ref().map(|sender| sender.is_cut), &clients.worked)
+        (
+            self.refuses_canary,
+            self.senders.each_ref().map(|sender| (sender.is_cut, sender.away_until_ms > self.now_ms)),
+            &clients.worked,
+        )
             .hash(hasher);
         for Host {
             is_off,

@@ -315,4 +315,6 @@ changes! {
     WHOLE_LOSSES = 7 => keeps_whole_losses;
     /// The writes of the canary check a claim of synchronous commit.
     CHECKED_CLAIMS = 7 => checks_claims;
+    /// The time in which a primary serves no canary adds up across restarts.
+    KEPT_EVIDENCE = 7 => keeps_evidence;
 }

@@ -13,6 +13,12 @@ const PROMOTION_DELAY_MS: u64 = 10_000;
 /// A server may have taken writes between two answers that lie further apart.
 const MAX_GAP_MS: u64 = 5000;
 
+/// What the lease and the canary show about a side when its answer comes.
+pub(crate) struct Surroundings {
+    pub(crate) is_open: bool,
+    pub(crate) unserved_ms: u64,
+}
+
 impl SideState {
     fn note_failure(&mut self, why: String, asked: Stamp, now: Stamp) {
         let since_ms = self.failure.as_ref().map_or(now.time_ms, |failure| failure.since_ms);
@@ -30,8 +36,7 @@ impl SideState {
         if old.is_some_and(|old| old.role != status.role) {
             self.restarted_ms = now.time_ms;
         }
-        let activity = |status: &Status| status.committed.or(status.position);
-        if old.is_some_and(|old| activity(old) < activity(status)) {
+        if old.is_some_and(|old| old.activity() < status.activity()) {
             self.committed_ms = now.time_ms;
         }
         let was_heard = self.failure.is_none() && asked.time_ms < self.answered_ms + MAX_GAP_MS;
@@ -54,7 +59,7 @@ impl ManagedState {
         &mut self,
         region: &str,
         answer: Result<Status, String>,
-        is_open: bool,
+        Surroundings { is_open, unserved_ms }: Surroundings,
         asked: Stamp,
         now: Stamp,
         rules: Rules,
@@ -63,6 +68,7 @@ impl ManagedState {
         if asked.time_ms <= side.changed_ms.max(side.asked_ms) || side.is_hidden() {
             return;
         }
+        side.unserved_ms = unserved_ms;
         let status = match answer {
             Ok(status) => status,
             Err(why) => return side.note_failure(why, asked, now),

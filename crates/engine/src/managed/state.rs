@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use baton_plan::managed::{Job, Verb};
+use baton_plan::stored::since_7;
 use serde::{Deserialize, Serialize};
 
 use crate::log::Stamp;
@@ -124,6 +125,9 @@ pub struct SideState {
     pub(crate) closed: Option<Stamp>,
     /// Its traffic, in an active-active service.
     pub share: Share,
+    /// For how long it has seemed to serve as the writer, since a request last succeeded, and until its last answer.
+    #[serde(with = "since_7")]
+    pub unserved_ms: u64,
 }
 
 /// How the data of a side relates to the writer's.

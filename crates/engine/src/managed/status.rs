@@ -189,6 +189,11 @@ impl Status {
         Ok(status)
     }
 
+    /// A number that grows when a client commits.
+    pub(crate) fn activity(&self) -> Option<u64> {
+        self.committed.or(self.position)
+    }
+
     /// Whether both belong to one database. The part of a lineage before a `/` never changes.
     pub(super) fn is_related_to(&self, lineage: &str) -> bool {
         let family = |lineage: &str| lineage.split_once('/').map(|(family, _)| family.to_owned());

@@ -1,5 +1,6 @@
 //! A managed service together with its lease and its agents. The guard, requests of people and the pilot all ask here.
 
+mod evidence;
 mod fence;
 mod loss;
 mod obstacle;
@@ -13,7 +14,6 @@ use baton_plan::since::Rules;
 
 pub use self::obstacle::Obstacle;
 use crate::agents::state::Agent;
-use crate::clients::Clients;
 use crate::log::{Moment, MoveCause, Stamp};
 use crate::managed::{ManagedState, Role, Standing, Status, Task, Topology};
 use crate::services::moves::MoveState;
@@ -40,7 +40,7 @@ pub struct ManagedService<'a> {
     pub now: Stamp,
     rules: Rules,
     canary: Option<&'a Canary>,
-    clients: &'a Clients,
+    state: &'a ServiceState,
     regions: Regions<'a>,
 }
 
@@ -75,7 +75,7 @@ impl Task {
 impl<'a> Records<'a> {
     pub(crate) fn managed(&self, name: &str) -> Option<ManagedService<'a>> {
         let (service, record) = self.find(name)?;
-        let (file, lease, clients) = (service.managed.as_deref()?, record.lease(), record.clients());
+        let (file, lease) = (service.managed.as_deref()?, record.lease());
         Some(ManagedService {
             name: &service.about.name,
             file,
@@ -85,7 +85,7 @@ impl<'a> Records<'a> {
             now: self.now,
             rules: self.rules,
             canary: service.canary.as_deref(),
-            clients,
+            state: record,
             regions: self.regions.clone(),
         })
     }

@@ -1,7 +1,7 @@
 //! Records the answers of `status`.
 
 use crate::log::{Answer, Moment, Reply, Stamp};
-use crate::managed::Status;
+use crate::managed::{Status, Surroundings};
 use crate::state::State;
 
 impl State {
@@ -13,10 +13,13 @@ impl State {
         answer: &Result<Status, String>,
     ) -> Reply {
         let (service, rules) = (self.require_managed(name)?, self.rules());
-        let is_open = service.file.has_data() && service.is_open(region);
+        let surroundings = Surroundings {
+            is_open: service.file.has_data() && service.is_open(region),
+            unserved_ms: service.unserved_after_ms(region, answer.as_ref().ok()),
+        };
         let was_promoting = service.record.is_promoting() && service.writer() == Some(region);
         self.services.change_managed(at, name, Some("its status"), |record| {
-            record.note_status(region, answer.clone(), is_open, asked, at.stamp, rules)
+            record.note_status(region, answer.clone(), surroundings, asked, at.stamp, rules)
         });
         if was_promoting
             && rules.keeps_whole_losses()

@@ -14,7 +14,7 @@ impl<'a> ManagedService<'a> {
             Some((self.agent(&side.region)?, fitness))
         });
         // An agent that the file does not name comes last, and only if its canary has reached a side.
-        let senders = self.clients.worked.keys().filter_map(|sender| {
+        let senders = self.state.clients().worked.keys().filter_map(|sender| {
             Some((self.regions.agents.in_region(sender).find(|agent| agent.live)?, None))
         });
         let able = of_sides.chain(senders).filter(|(agent, _)| self.is_able(agent));
@@ -28,8 +28,8 @@ impl<'a> ManagedService<'a> {
             && self
                 .canary
                 .is_some_and(|canary| canary.from.is_empty() || canary.from.iter().any(|own| own == region))
-            && self.clients.worked.contains_key(region)
-            && self.clients.results.iter().all(|result| result.sender != region)
+            && self.state.clients().worked.contains_key(region)
+            && self.state.clients().results.iter().all(|result| result.sender != region)
     }
 
     /// Whether a side of an active-active service should get traffic, and does so at every balancer that answers.

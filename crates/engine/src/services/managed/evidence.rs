@@ -1,0 +1,54 @@
+//! For how long the writer has seemed to serve, while its canary failed and no client committed.
+
+use baton_lease::Health;
+
+use super::ManagedService;
+use crate::managed::{Commits, Role, Status};
+
+impl ManagedService<'_> {
+    /// Since when the writer's ports have been open, its `status` has said `primary` or failed, and no commit was seen.
+    pub fn quiet_since_ms(&self) -> Option<u64> {
+        let writer = self.writer()?;
+        let side = self.record.sides.get(writer)?;
+        let is_open = self
+            .lease_of(writer)
+            .is_none_or(|(lease, own)| matches!(lease.health(own), Health::Serving | Health::Unwatched));
+        let is_blocked = side.status.as_ref().is_some_and(|status| status.commits == Some(Commits::Blocked));
+        let should_commit = side.failure.is_some() || self.role(writer) == Some(Role::Primary) && !is_blocked;
+        let changes =
+            [self.state.ports_since_ms(writer), side.committed_ms, side.changed_ms, side.restarted_ms];
+        changes.into_iter().max().filter(|_| is_open && should_commit)
+    }
+
+    /// That time since the last success. A restart of a sender, of the leader or of the server does not erase it.
+    pub fn unserved_ms(&self) -> u64 {
+        let Some((writer, side)) = self.writer().and_then(|writer| self.record.sides.get_key_value(writer))
+        else {
+            return 0;
+        };
+        let results = self.state.clients().results.iter().filter(|result| result.side == *writer);
+        let failures = results.map(|result| result.failure.as_ref().filter(|failure| !failure.is_refusal));
+        let Some(failures) = failures.collect::<Option<Vec<_>>>().filter(|_| self.rules.keeps_evidence())
+        else {
+            return 0;
+        };
+        let times = failures.iter().map(|failure| failure.since_ms);
+        // The count begins when the last sender fails. A sender that joins later does not interrupt it.
+        let failing_ms = if side.unserved_ms == 0 { times.max() } else { times.min() };
+        match (failing_ms, self.quiet_since_ms()) {
+            (Some(failing_ms), Some(quiet_ms)) => {
+                side.unserved_ms
+                    + self.now.time_ms.saturating_sub(failing_ms.max(quiet_ms).max(side.answered_ms))
+            }
+            _ => side.unserved_ms,
+        }
+    }
+
+    /// The same if a side gives this answer now. Only two answers of a running primary can show a client's commit.
+    pub(crate) fn unserved_after_ms(&self, region: &str, answer: Option<&Status>) -> u64 {
+        let activity = |status: &Status| status.activity().filter(|_| status.role == Role::Primary);
+        let before = self.record.sides.get(region).and_then(|side| activity(side.status.as_ref()?));
+        let has_committed = before.is_some() && before < answer.and_then(activity);
+        if has_committed || self.writer() != Some(region) { 0 } else { self.unserved_ms() }
+    }
+}
