@@ -30,8 +30,9 @@ pub(crate) enum Rule {
 }
 
 /// The table.
-pub const ROWS: [Row; 16] = [
+pub const ROWS: [Row; 17] = [
     Row { name: "find the first writer", rule: Rule::Service(writer::find_writer) },
+    Row { name: "keep a writer that is back", rule: Rule::Service(writer::keep_writer) },
     Row { name: "choose a better successor", rule: Rule::Service(writer::change_successor) },
     Row { name: "wait for a move", rule: Rule::Service(writer::await_move) },
     Row { name: "close a writer that has lost data", rule: Rule::Service(writer::close_damaged_writer) },

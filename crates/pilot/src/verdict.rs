@@ -36,6 +36,8 @@ pub(crate) enum Why<'a> {
     WriterFound(&'a str),
     /// This run moves the service.
     Moving(&'a str),
+    /// It has returned with all data before the promotion of its successor.
+    WriterBack,
     LostData,
     /// The service named by `beside` serves in this region.
     ApartFrom(&'a str),

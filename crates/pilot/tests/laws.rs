@@ -16,6 +16,8 @@ const STRAY_MS: u64 = 3000;
 const RECOVERY_MS: u64 = 150_000;
 /// A person answers a question that has stood for this long.
 const ANSWER_MS: u64 = 70_000;
+/// Baton needs this time to hear of a writer that is back, and to keep a promotion from acting.
+const RETURN_MS: u64 = 5 * TICK_MS;
 const MAX_ANSWERS: usize = 3;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -39,6 +41,8 @@ pub(crate) enum Harm {
     Impatience,
     /// A failover passes over a healthy copy that has more data, or as much and an earlier place in the file.
     LesserSuccessor,
+    /// A promotion begins, although the old writer has been back for a while.
+    NeedlessLoss,
     /// A move that nothing disturbs does not arrive.
     LostMove,
     /// One fault lasts, and clients cannot write.
@@ -144,6 +148,9 @@ impl World {
             "promote" => {
                 self.require(!server.is_primary || server.is_stray, Harm::RepeatedPromotion);
                 self.require(!other_serves, Harm::TwoWriters);
+                if let [(_, Fault::Cut(0)), (back_ms, Fault::Repair(0))] = self.story[..] {
+                    self.require(self.now_ms < back_ms + RETURN_MS, Harm::NeedlessLoss);
+                }
                 self.require(self.best_copy().is_none_or(|best| best == side), Harm::LesserSuccessor);
                 self.require(
                     !matches!(self.only_fault(), Some((_, Fault::CrashAndRecover(_)))),

@@ -210,14 +210,19 @@ fn long_random_stories_keep_all_laws() {
 }
 
 #[test]
-fn a_paused_database_keeps_all_laws() {
-    require_all_laws(Setting::Database, &Search::run(paused(&ROWS), 1).found);
+fn a_database_that_is_paused_or_cut_off_keeps_all_laws() {
+    for world in troubled(&ROWS) {
+        require_all_laws(Setting::Database, &Search::run(world, 1).found);
+    }
 }
 
-fn paused(rows: &'static [Row]) -> World {
-    let mut world = World::new(Setting::Database, rows);
-    world.strike(Fault::Pause);
-    world
+/// Some rows are needed only after these first faults.
+fn troubled(rows: &'static [Row]) -> [World; 2] {
+    [Fault::Pause, Fault::Cut(0)].map(|fault| {
+        let mut world = World::new(Setting::Database, rows);
+        world.strike(fault);
+        world
+    })
 }
 
 /// The harm of a stored story, if its faults end or if they last.
@@ -241,7 +246,7 @@ fn replay(rows: &'static [Row], text: &str) -> Option<Harm> {
 /// A story with one fault in which these rows do harm.
 fn find_counterexample(rows: &'static [Row]) -> Option<String> {
     let calm = Setting::ALL.into_iter().map(|setting| World::new(setting, rows));
-    calm.chain([paused(rows)]).chain(phases(rows)).find_map(|world| {
+    calm.chain(troubled(rows)).chain(phases(rows)).find_map(|world| {
         let setting = world.setting;
         let Counterexample { story, end_ms, .. } = Search::run(world, 1).found.pop()?;
         let faults = story.iter().map(|(at_ms, fault)| format!("{fault:?} at {at_ms}; "));

@@ -317,4 +317,6 @@ changes! {
     CHECKED_CLAIMS = 7 => checks_claims;
     /// The time in which a primary serves no canary adds up across restarts.
     KEPT_EVIDENCE = 7 => keeps_evidence;
+    /// A failover gives way to an old primary that is back with all data.
+    RETURNING_PRIMARY = 7 => yields_to_primary;
 }

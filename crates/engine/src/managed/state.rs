@@ -166,6 +166,9 @@ pub struct Task {
     /// The copies for which `synchronize` lets commits wait.
     pub(crate) copies: Vec<String>,
     pub(crate) share: Option<ShareChange>,
+    /// It is a failover from a writer that was down, and not from one that only failed its canary.
+    #[serde(with = "since_7")]
+    pub(crate) may_yield: bool,
 }
 
 /// The share that `drain` or `admit` gives its side, and the agent that runs the command.
@@ -187,6 +190,7 @@ impl Task {
             loss_ms: None,
             copies: Vec::new(),
             share: None,
+            may_yield: false,
         }
     }
 }

@@ -46,6 +46,18 @@ fn first_writer<'a>(facts: &Facts<'a>) -> Option<&'a str> {
     }
 }
 
+/// More data wins. The run waits a moment for this row.
+pub(super) fn keep_writer<'a>(facts: &Facts<'a>) -> Verdict<'a> {
+    let Some((run, task)) = facts.failover() else { return Pass };
+    // Baton would leave a standby again that has had its chance.
+    let would_stay = facts.is(facts.writer, Role::Primary) || !facts.has_had_its_chance();
+    if facts.service.is_writer_back(task) && would_stay && !facts.keeps_crashing() {
+        Verdict::act(Order::Cancel(run.into()), Why::WriterBack)
+    } else {
+        Pass
+    }
+}
+
 /// Positions are final only after the fence. The run waits a moment for this row.
 pub(super) fn change_successor<'a>(facts: &Facts<'a>) -> Verdict<'a> {
     let Some((_, task)) = facts.failover() else { return Pass };

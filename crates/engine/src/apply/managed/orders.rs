@@ -87,8 +87,13 @@ impl State {
         match order {
             Order::Report(report) => self.report_health(at, name, report),
             Order::Close(region) => self.services.change_lease(at, (name, region), Lease::revoke),
-            Order::Cancel(run) if service.record.tasks.contains_key(run) => {
-                self.cancel_unasked(at, run, false, "its primary has changed or restarted");
+            Order::Cancel(run) if let Some(task) = service.record.tasks.get(run) => {
+                let reason = if service.is_writer_back(task) {
+                    "the old primary is back with all data"
+                } else {
+                    "its primary has changed or restarted"
+                };
+                self.cancel_unasked(at, run, false, reason);
             }
             Order::Adopt(region) if may_adopt(&service, region) => {
                 self.services.change_managed(at, name, Some("its status"), |record| {
@@ -104,7 +109,11 @@ impl State {
                 self.services.change_lease(at, (name, region), change);
             }
             Order::Run(job, region) if !is_stopped => {
-                let task = Task { is_automatic: true, ..self.new_task(at, name, *job, region)? };
+                // The fence of an earlier failover hides why Baton leaves the writer.
+                let earlier = self.managed_move(name).filter(|(_, task)| task.is_automatic);
+                let was_down = earlier.map_or(service.quiet_since_ms().is_none(), |(_, task)| task.may_yield);
+                let may_yield = was_down && self.rules().yields_to_primary();
+                let task = Task { is_automatic: true, may_yield, ..self.new_task(at, name, *job, region)? };
                 self.start_task(at, &Request::new("", SYSTEM_OPERATOR), name, task, Mode::Ungraceful, salt)?;
             }
             Order::Await(copies) if !is_stopped => {

@@ -253,7 +253,7 @@ impl Judge<'_> {
         }
         if self.task.is_automatic
             && waited_ms < FINAL_POSITION_MS
-            && let Some(other) = self.better_copy()
+            && let Some(other) = self.better_side()
         {
             return Err(self.wait(FINAL_POSITION_MS, format!("{other} may have more data")));
         }
@@ -270,9 +270,12 @@ impl Judge<'_> {
         })
     }
 
-    /// A copy that has not answered since the fence, or to which the pilot is about to move instead.
-    fn better_copy(&self) -> Option<&str> {
+    /// A copy that has not answered since the fence, or a side that the pilot is about to choose instead.
+    fn better_side(&self) -> Option<&str> {
         let (service, Task { from, side, .. }) = (&self.service, self.task);
+        if service.is_writer_back(self.task) {
+            return Some(from);
+        }
         let sides =
             service.record.sides.iter().filter(|(region, _)| from != side && ![from, side].contains(region));
         let mut better = sides.filter(|(region, own)| match service.obstacle(region) {

@@ -3,9 +3,10 @@
 use std::cmp::Reverse;
 
 use baton_lease::MARGIN_MS;
+use baton_plan::managed::Job;
 
 use super::ManagedService;
-use crate::managed::Role;
+use crate::managed::{Role, Task};
 
 impl<'a> ManagedService<'a> {
     /// The time of writes that a move to this side would lose at most, if the writer were fenced now.
@@ -71,6 +72,15 @@ impl<'a> ManagedService<'a> {
                 true => self.record.intact_position(region) >= self.record.history.confirmed_by(awaited),
                 false => self.is_awaited(region),
             }
+    }
+
+    /// Whether the writer that a failover leaves runs again with all data, and could be opened.
+    pub fn is_writer_back(&self, Task { job, from, side, may_yield, began_ms, .. }: &Task) -> bool {
+        let is_failover = *may_yield && *job == Job::Move && from != side;
+        let is_running = matches!(self.role(from), Some(Role::Primary | Role::Standby));
+        let is_usable = self.has_agent(from) && self.has_keeper(from) && self.can_open(from);
+        let has_answered = self.record.sides.get(from).is_some_and(|own| own.asked_ms > *began_ms);
+        is_failover && is_running && is_usable && has_answered && self.is_whole(from)
     }
 
     /// The better successor has the lower rank: it loses less, has more data, or comes earlier in the file.
