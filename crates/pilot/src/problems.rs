@@ -39,6 +39,15 @@ pub(crate) fn find<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Finding> {
         _ if !facts.has_writer() => vec![no_writer(facts)],
         _ => of_servers(facts, why),
     };
+    if let Some((region, other)) = facts.state.shared_server(name) {
+        let text = format!(
+            "the server of {name} in {region} belongs to {other} too, so each service can destroy the data of the other. Correct one of the files"
+        );
+        all.insert(
+            usize::from(facts.condition.serves() != Some(true)).min(all.len()),
+            finding(true, text, Next::Apply),
+        );
+    }
     all.extend(of_keepers(facts));
     all
 }

@@ -319,4 +319,6 @@ changes! {
     KEPT_EVIDENCE = 7 => keeps_evidence;
     /// A failover gives way to an old primary that is back with all data.
     RETURNING_PRIMARY = 7 => yields_to_primary;
+    /// A server belongs to one managed service.
+    OWNED_SERVERS = 7 => owns_servers;
 }

@@ -4,5 +4,6 @@ mod answers;
 mod attempts;
 mod files;
 mod orders;
+mod servers;
 pub(super) mod shares;
 mod wishes;

@@ -27,10 +27,10 @@ impl ManagedState {
 
     /// Forgets all that a backup cannot know.
     pub(crate) fn doubt(&mut self, now_ms: u64) {
-        let ManagedState { sides, tasks, pause, .. } = std::mem::take(self);
+        let ManagedState { sides, tasks, pause, has_shared_a_server, .. } = std::mem::take(self);
         let unknown = SideState { changed_ms: now_ms, ..SideState::default() };
         let sides = sides.into_keys().map(|region| (region, unknown.clone())).collect();
-        *self = ManagedState { sides, tasks, pause, ..ManagedState::default() };
+        *self = ManagedState { sides, tasks, pause, has_shared_a_server, ..ManagedState::default() };
     }
 
     /// Takes the first writer, or the next one of a service without data.

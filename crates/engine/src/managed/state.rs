@@ -48,6 +48,9 @@ pub struct ManagedState {
     pub(super) asked_until_ms: u64,
     /// The pages of that time.
     pub(super) paged: BTreeSet<Page>,
+    /// Another service had one of its servers when the cluster began to refuse that.
+    #[serde(with = "since_7")]
+    pub(crate) has_shared_a_server: bool,
 }
 
 /// A person's pause.

@@ -78,6 +78,10 @@ impl Script {
             };
             format!("{region}: {role}, {ports}, {data}")
         });
-        lines.collect()
+        let shared = self
+            .state
+            .shared_server(name)
+            .map(|(region, other)| format!("{other} has the server in {region} too"));
+        lines.chain(shared).collect()
     }
 }

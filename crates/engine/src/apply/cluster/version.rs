@@ -31,6 +31,9 @@ impl State {
         if !before.watches_clients() && self.rules().watches_clients() {
             self.adopt_clients(at);
         }
+        if !before.owns_servers() && self.rules().owns_servers() {
+            self.note_shared_servers(at);
+        }
         // New rules can change steps that wait, and members differ in when they would look at those again.
         if self.rules() != before && self.rules().types_causes() {
             self.rebuild_indexes();

@@ -81,6 +81,9 @@ impl State {
     /// Refuses a file that would take a plan of somebody else, remove the primary, or change a service under a run.
     pub(crate) fn check_managed_file(&self, new: &Service) -> Result<(), Rejection> {
         let name = &new.about.name;
+        if self.rules().owns_servers() {
+            self.require_own_servers(new)?;
+        }
         let refuse = |why: String| Err(Rejection::Refused(why));
         let old = self.service(name).map(|(old, _)| old);
         let is_own = |plan: &Plan| {
