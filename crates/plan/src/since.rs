@@ -321,4 +321,6 @@ changes! {
     RETURNING_PRIMARY = 7 => yields_to_primary;
     /// A server belongs to one managed service.
     OWNED_SERVERS = 7 => owns_servers;
+    /// The agent of a side with data cannot return to a host that was replaced.
+    ONE_HOST = 7 => binds_hosts;
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::plan::StepIndex;
-use baton_plan::stored::{since_2, since_3};
+use baton_plan::stored::{since_2, since_3, since_7};
 use serde::{Deserialize, Serialize};
 
 use crate::agents::free_slots::FreeSlots;
@@ -45,6 +45,9 @@ pub struct RefusedAgent {
     pub region: String,
     /// The reason that it was given.
     pub reason: String,
+    /// The cluster time at which that was last recorded.
+    #[serde(with = "since_7")]
+    pub(crate) at_ms: u64,
 }
 
 impl Agent {

@@ -3,6 +3,7 @@
 mod answers;
 mod attempts;
 mod files;
+mod hosts;
 mod orders;
 mod servers;
 pub(super) mod shares;

@@ -2,12 +2,13 @@
 
 use baton_plan::managed::{Managed, Verb};
 
-use crate::log::Stamp;
+use crate::log::{AgentInstance, Stamp};
 use crate::managed::history::History;
 use crate::managed::orders::{Health, Report};
 use crate::managed::state::{EndedTask, ManagedState, Page, Pause, Promotion, SideState, Standing, Task};
 
 const MAX_ENDED: usize = 24;
+const MAX_JOURNALS: usize = 64;
 
 impl ManagedState {
     /// Follows a new file. Its verbs may differ, so all sides are asked again, and failed runs get another chance.
@@ -27,10 +28,11 @@ impl ManagedState {
 
     /// Forgets all that a backup cannot know.
     pub(crate) fn doubt(&mut self, now_ms: u64) {
-        let ManagedState { sides, tasks, pause, has_shared_a_server, .. } = std::mem::take(self);
+        let ManagedState { sides, tasks, pause, has_shared_a_server, journals, .. } = std::mem::take(self);
         let unknown = SideState { changed_ms: now_ms, ..SideState::default() };
         let sides = sides.into_keys().map(|region| (region, unknown.clone())).collect();
-        *self = ManagedState { sides, tasks, pause, has_shared_a_server, ..ManagedState::default() };
+        *self =
+            ManagedState { sides, tasks, pause, has_shared_a_server, journals, ..ManagedState::default() };
     }
 
     /// Takes the first writer, or the next one of a service without data.
@@ -74,6 +76,15 @@ impl ManagedState {
     pub(crate) fn note_change(&mut self, region: &str, now_ms: u64) {
         if let Some(side) = self.sides.get_mut(region) {
             side.changed_ms = now_ms;
+        }
+    }
+
+    pub(crate) fn note_journal(&mut self, instance: &AgentInstance) {
+        if !self.journals.contains(instance) {
+            self.journals.push_back(instance.clone());
+        }
+        if self.journals.len() > MAX_JOURNALS {
+            self.journals.pop_front();
         }
     }
 

@@ -8,7 +8,7 @@ use baton_plan::managed::{Job, Verb};
 use baton_plan::stored::since_7;
 use serde::{Deserialize, Serialize};
 
-use crate::log::Stamp;
+use crate::log::{AgentInstance, Stamp};
 use crate::managed::history::History;
 use crate::managed::orders::{Health, Question};
 use crate::managed::share::Share;
@@ -51,6 +51,9 @@ pub struct ManagedState {
     /// Another service had one of its servers when the cluster began to refuse that.
     #[serde(with = "since_7")]
     pub(crate) has_shared_a_server: bool,
+    /// The journals that have spoken for its sides, oldest first.
+    #[serde(with = "since_7")]
+    pub(super) journals: VecDeque<AgentInstance>,
 }
 
 /// A person's pause.
@@ -257,6 +260,15 @@ impl ManagedState {
     /// Whether the writer says that its commits wait for a copy, and the canary has shown that they do not.
     pub fn has_false_claim(&self) -> bool {
         self.history.has_false_claim()
+    }
+
+    /// Whether a later journal has taken the name of this one.
+    pub(crate) fn was_replaced(&self, instance: &AgentInstance) -> bool {
+        self.journals
+            .iter()
+            .skip_while(|own| *own != instance)
+            .skip(1)
+            .any(|later| later.agent == instance.agent)
     }
 
     pub(super) fn remembers_pages(&self, now_ms: u64) -> bool {

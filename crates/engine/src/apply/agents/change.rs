@@ -66,6 +66,7 @@ impl State {
                 held.join(", ")
             )));
         }
+        self.note_host(at, name);
         let Some(agent) = self.agents.remove(name) else { return Ok(Answer::Done) };
         let Join { instance, region, .. } = &agent.join;
         self.stop_awaiting_journals(name, region);

@@ -32,6 +32,9 @@ impl State {
     /// Admits an agent, or refuses it.
     pub(crate) fn join_agent(&mut self, at: Moment, join: &Join) -> Reply {
         let name = join.instance.agent.clone();
+        if let Some(why) = self.wrong_host(join) {
+            return Err(Rejection::Refused(why));
+        }
         let kind = match self.agents.by_name.get(&name) {
             None => JoinKind::New,
             Some(known) if known.join.instance == join.instance && known.join.host == join.host => {
@@ -58,7 +61,9 @@ impl State {
             self.note_agent_of_sides(at, join, has_booted || kind != JoinKind::Returned);
         }
         self.note_heard(at, &join.region);
+        self.note_host(at, &name);
         let (before, held) = self.store_agent(kind, join, at);
+        self.note_host(at, &name);
         self.agents.turned_away.remove(&name);
         self.agents.change(&name, |agent| {
             for (run, index, token, kind) in &known_from_elsewhere {
@@ -225,7 +230,8 @@ impl Transition<'_> {
 impl State {
     /// Records that an agent was refused, so that steps waiting for one in its region can say so.
     pub(crate) fn refuse_agent(&mut self, at: Moment, agent: &str, region: &str, reason: &str) -> Reply {
-        let turned_away = RefusedAgent { region: region.to_owned(), reason: reason.to_owned() };
+        let at_ms = if self.rules().binds_hosts() { at.stamp.time_ms } else { 0 };
+        let turned_away = RefusedAgent { region: region.to_owned(), reason: reason.to_owned(), at_ms };
         self.agents.turned_away.insert(agent.to_owned(), turned_away);
         self.wake_waiting_runs(at, WakeScope::Anything);
         Ok(Answer::Done)

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use baton_api as api;
 use baton_api::{from_agent, to_agent};
-use baton_engine::State;
 use baton_engine::leader::session::{Dispatcher, join_command, stop_abandoned};
+use baton_engine::{Command, State};
 use baton_identity::accept::Caller;
 use baton_storage::sabotage;
 use baton_storage::sabotage::Bug;
@@ -44,7 +44,20 @@ impl Session {
             refuse_and_record(&term, &outgoing, &hello.name, &hello.region, reason).await;
             return None;
         }
-        let admitted = convert::join(hello).and_then(|join| {
+        let join = convert::join(hello);
+        // This comes before its session opens, which would keep the right agent out.
+        if let Ok(join) = &join
+            && let Some(reason) = cluster.read(|state| state.wrong_host(join))
+        {
+            refuse(&outgoing, reason.clone()).await;
+            let (agent, region) = (join.instance.agent.clone(), join.region.clone());
+            if cluster.read(|state| state.is_refusal_due(&agent)) {
+                // If this fails, it is tried again when the agent connects again.
+                let _ = term.proposer.propose(Command::RefuseAgent { agent, region, reason }).await;
+            }
+            return None;
+        }
+        let admitted = join.and_then(|join| {
             let replaced = term.sessions().open(&join.instance, &join.host, &release)?;
             Ok((join, replaced))
         });

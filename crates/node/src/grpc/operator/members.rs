@@ -39,6 +39,7 @@ impl OperatorService {
         let question = self.cluster.read(|state| {
             status.agents = view::agents(state);
             status.runs_kept_days = state.retention.keep_ms.and_then(|ms| u32::try_from(ms / DAY_MS).ok());
+            status.warnings.extend(state.host_warnings());
             state.reconciliation.question()
         });
         status.warnings.extend(question);

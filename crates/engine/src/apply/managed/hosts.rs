@@ -1,0 +1,83 @@
+//! A side with data has one host, which is known by the journal of its agent.
+
+use baton_plan::shell::quoted;
+
+use crate::agents::state::RefusedAgent;
+use crate::log::{AgentInstance, Join, Moment};
+use crate::services::managed::ManagedService;
+use crate::state::State;
+
+/// An agent that was refused this recently counts as still trying.
+const TRYING_MS: u64 = 60_000;
+
+impl State {
+    /// The services with data whose side in a region has this agent.
+    fn services_on<'a>(
+        &'a self,
+        agent: &'a str,
+        region: &'a str,
+    ) -> impl Iterator<Item = ManagedService<'a>> {
+        let all = self
+            .service_names()
+            .filter(|_| self.rules().binds_hosts())
+            .filter_map(|name| self.records().managed(name));
+        all.filter(move |service| {
+            service.file.has_data() && service.file.side(region).is_some_and(|side| side.agent == agent)
+        })
+    }
+
+    /// Why an agent may not speak for the sides of its name.
+    pub fn wrong_host(&self, Join { instance, region, host, boot, .. }: &Join) -> Option<String> {
+        let known = self.agents.by_name.get(&instance.agent).map(|known| &known.join);
+        let is_other_host = known
+            .is_some_and(|known| known.instance != *instance && known.host != *host && known.boot != *boot);
+        self.services_on(&instance.agent, region).find_map(|service| {
+            let name = service.name;
+            if service.record.was_replaced(instance) {
+                Some(format!(
+                    "another host has replaced this one as the side of {name} in {region}; stop this agent, or start it with an empty --data-dir to use this host again"
+                ))
+            } else if is_other_host && service.has_keeper(region) {
+                Some(format!(
+                    "the side of {name} in {region} is on another host, whose keeper still answers; stop that keeper, or run `baton agent remove {}` if this is the right host",
+                    quoted(&instance.agent)
+                ))
+            } else {
+                None
+            }
+        })
+    }
+
+    /// Notes the present journal of an agent in the records of its services, which outlast the agent's own.
+    pub(crate) fn note_host(&mut self, at: Moment, agent: &str) {
+        let Some(Join { instance, region, .. }) = self.agents.by_name.get(agent).map(|known| &known.join)
+        else {
+            return;
+        };
+        let names = Vec::from_iter(self.services_on(agent, region).map(|service| service.name.to_owned()));
+        let instance = AgentInstance::clone(instance);
+        for name in names {
+            self.services.change_managed(at, &name, None, |record| record.note_journal(&instance));
+        }
+    }
+
+    /// Whether the log should note once more that an agent of this name was refused.
+    pub fn is_refusal_due(&self, agent: &str) -> bool {
+        self.agents
+            .turned_away
+            .get(agent)
+            .is_none_or(|refused| self.stamp.time_ms >= refused.at_ms + TRYING_MS / 2)
+    }
+
+    /// One sentence for each refused agent that keeps trying to speak for a side.
+    pub fn host_warnings(&self) -> Vec<String> {
+        let trying = self.agents.turned_away.iter().filter(|(agent, RefusedAgent { region, at_ms, .. })| {
+            self.stamp.time_ms < at_ms + TRYING_MS && self.services_on(agent, region).next().is_some()
+        });
+        trying
+            .map(|(agent, refused)| {
+                format!("an agent named {agent} keeps trying to join, and is refused: {}", refused.reason)
+            })
+            .collect()
+    }
+}
