@@ -7,6 +7,7 @@
 
 mod state;
 mod trace;
+mod unmeasured;
 
 pub(crate) use state::EndedRun;
 pub use state::{CanaryFailure, CanaryResult, ClientNews, Clients, Outage, Receipt, SAME_MOMENT_MS};

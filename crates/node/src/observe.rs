@@ -166,7 +166,8 @@ fn sample(labels: Vec<(&'static str, String)>, number: u64) -> Sample {
 
 /// Where services are active. A region in which that is unknown has no sample, so sums count only what is certain.
 fn service_metrics(state: &State) -> Vec<Metric> {
-    let (mut active, mut problems, mut health) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut active, mut problems, mut health, mut unmeasured) =
+        (Vec::new(), Vec::new(), Vec::new(), Vec::new());
     let (mut asking, mut outage, mut available, mut loss) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
     let now = state.stamp_at(wall_ms());
     for (name, status) in state.service_names().filter_map(|name| Some((name, state.service_status(name)?))) {
@@ -179,15 +180,14 @@ fn service_metrics(state: &State) -> Vec<Metric> {
             labels: vec![service()],
             value: count(decision.down_since_wall_ms.map_or(0, since)) / 1e3,
         });
-        available.extend(state.service(name).filter(|_| state.rules().watches_clients()).map(
-            |(_, record)| {
-                let (since_ms, down_ms) = record.clients().downtime(now.wall_ms);
-                Sample {
-                    labels: vec![service()],
-                    value: 1.0 - count(down_ms) / count(since(since_ms).max(down_ms).max(1)),
-                }
-            },
-        ));
+        if let Some((_, record)) = state.service(name).filter(|_| state.rules().watches_clients()) {
+            let (since_ms, down_ms) = record.clients().downtime(now.wall_ms);
+            let (watched_ms, unmeasured_ms) = (since(since_ms), record.clients().unmeasured_ms(now.wall_ms));
+            let share = |part_ms: u64, all_ms: u64| count(part_ms) / count(all_ms.max(part_ms).max(1));
+            let down = share(down_ms, watched_ms.saturating_sub(unmeasured_ms));
+            available.push(Sample { labels: vec![service()], value: 1.0 - down });
+            unmeasured.push(Sample { labels: vec![service()], value: share(unmeasured_ms, watched_ms) });
+        }
         if let Some(managed) = state.managed(name, now).filter(|managed| managed.file.has_data()) {
             let copies = managed.file.sides.iter().filter(|side| managed.writer() != Some(&side.region));
             loss.extend(copies.filter_map(|side| {
@@ -217,8 +217,13 @@ fn service_metrics(state: &State) -> Vec<Metric> {
         ),
         Metric::gauges(
             "service_availability_ratio",
-            "The share of the last 30 days in which a service was not down",
+            "The share of the measured time of the last 30 days in which a service was not down",
             available,
+        ),
+        Metric::gauges(
+            "service_unmeasured_ratio",
+            "The share of the last 30 days in which Baton could not tell whether a service served",
+            unmeasured,
         ),
         Metric::gauges(
             "service_loss_seconds",

@@ -90,6 +90,10 @@ pub fn client_news(
     if is_inherited || !results.iter().map(essence).eq(clients.results.iter().map(essence)) {
         return Some(ClientNews::Results(results));
     }
+    let is_measured = is_measured(judged.health(), &results);
+    if state.rules().records_unmeasured_time() && is_measured != clients.is_measured() {
+        return Some(ClientNews::Measured(is_measured));
+    }
     if let Some(outage) = clients.open_outage()
         && !matches!(judged.health_for_clients(), Health::Down | Health::Unknown)
         && is_complete
@@ -117,6 +121,13 @@ pub fn client_news(
         // A managed service has its own questions.
         Judged::Handwritten(one) => one.canary_page().filter(|_| !clients.is_paged).map(ClientNews::Page),
     }
+}
+
+/// A server that refuses the canary may refuse all other clients too.
+fn is_measured(health: Health, results: &[CanaryResult]) -> bool {
+    let failures = results.iter().map(|result| result.failure.as_ref()).collect::<Option<Vec<_>>>();
+    let is_refused = failures.is_some_and(|all| all.iter().any(|failure| failure.is_refusal));
+    !is_refused && !matches!(health, Health::Unknown | Health::Paused)
 }
 
 /// The last write of the canary, if it tests the writer's claim of synchronous commit.

@@ -177,6 +177,8 @@ fn a_pause_does_not_end_the_outage_of_a_stopped_server() {
     let news = |world: &World| baton_pilot::client_news(&world.state, "shop", (&[], true), 0, world.now());
     world.strike(Fault::Pause);
     world.wait(10_000);
+    assert_eq!(news(&world), Some(ClientNews::Measured(false)));
+    world.record_clients(ClientNews::Measured(false));
     assert_eq!(news(&world), Some(ClientNews::Ended(Vec::new())));
 
     world.strike(Fault::Crash(0));
@@ -241,4 +243,18 @@ fn a_primary_that_nobody_could_replace_serves_again_although_its_keeper_returns_
         assert!(world.commits(0), "{ticks}");
     }
     assert!(closed > 0);
+}
+
+#[test]
+fn the_time_in_which_the_canary_is_refused_is_not_measured() {
+    let mut world = World::new(Setting::WithCanary, &ROWS);
+    let unmeasured_ms =
+        |world: &World| world.state.service("shop").unwrap().1.clients().unmeasured_ms(world.now().wall_ms);
+    let before_ms = unmeasured_ms(&world);
+    world.strike(Fault::ChangePassword);
+    world.wait(20_000);
+    world.end_faults();
+    world.wait(20_000);
+    // A sender needs three seconds to report a failure.
+    assert_eq!(unmeasured_ms(&world) - before_ms, 17_000);
 }

@@ -323,4 +323,6 @@ changes! {
     OWNED_SERVERS = 7 => owns_servers;
     /// The agent of a side with data cannot return to a host that was replaced.
     ONE_HOST = 7 => binds_hosts;
+    /// The time in which Baton cannot tell whether a service serves is recorded.
+    UNMEASURED_TIME = 7 => records_unmeasured_time;
 }

@@ -33,9 +33,10 @@ pub fn format_receipt(outage: &Outage) -> String {
     parts.join("; ")
 }
 
-/// The share of the time in which the service was not down, rounded down, as in `99.997 %`.
-pub fn format_availability(Availability { watched_ms, down_ms, .. }: Availability) -> String {
-    let down = (u128::from(down_ms) * 100_000).div_ceil(watched_ms.max(1).into());
+/// The share of the measured time in which the service was not down, rounded down, as in `99.997 %`.
+pub fn format_availability(Availability { watched_ms, down_ms, unmeasured_ms, .. }: Availability) -> String {
+    let down =
+        (u128::from(down_ms) * 100_000).div_ceil(watched_ms.saturating_sub(unmeasured_ms).max(1).into());
     match 100_000_u128.saturating_sub(down) {
         100_000 => "100 %".to_owned(),
         share => format!("{}.{:03} %", share / 1000, share % 1000),

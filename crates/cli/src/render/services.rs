@@ -69,6 +69,7 @@ impl Data for ServiceDetails {
                     )
                 }),
             ),
+            ("unmeasured:", service.availability.map(|one| one.unmeasured_ms).filter(|ms| *ms > 0).map(span)),
             ("owner:", service.owner.clone()),
             ("description:", service.description.clone()),
             ("limits:", format_limits(service.limits)),

@@ -30,7 +30,7 @@ views! {
     ManagedSideView => ServiceSide { region, host, port, primary, role, position, lineage, follows, open, loss_ms, share, drained_by, sick, obstacle, may_take_over, unfenced, has_own_commits }
     ServiceWorkView => ServiceWork { run, purpose }
     CanaryView => CanaryResult { from, side, failure }
-    AvailabilityView => Availability { since = since_ms, watched_ms, down_ms }
+    AvailabilityView => Availability { since = since_ms, watched_ms, down_ms, unmeasured_ms }
     OutageView => Outage {
         service, began_at = began_at_ms, ended_at = ended_at_ms, lasted_ms, cause, runs, has_promoted,
         announced_loss_ms, receipts,

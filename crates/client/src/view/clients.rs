@@ -27,6 +27,8 @@ pub struct Availability {
     pub watched_ms: u64,
     /// The length of all outages in it.
     pub down_ms: u64,
+    /// The time in it without an outage in which Baton could not tell, was paused, or had its canary refused.
+    pub unmeasured_ms: u64,
 }
 
 /// A time in which a service did not serve.

@@ -5,8 +5,10 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use baton_plan::since::Rules;
+use baton_plan::stored::since_7;
 use serde::{Deserialize, Serialize};
 
+use crate::clients::unmeasured::Unmeasured;
 use crate::log::Stamp;
 use crate::plans::retention::{DAY_MS, Retention};
 
@@ -41,6 +43,8 @@ pub struct Clients {
     pub outages: VecDeque<Outage>,
     /// A run can end before its outage is recorded.
     runs: VecDeque<EndedRun>,
+    #[serde(with = "since_7")]
+    unmeasured: Unmeasured,
 }
 
 /// What the requests from one region to one side get.
@@ -132,6 +136,8 @@ pub enum ClientNews {
         /// The write began after this cluster time.
         sent_ms: u64,
     },
+    /// Whether Baton can tell from now on if the service serves. Since cluster version 7.
+    Measured(bool),
 }
 
 /// A run that has changed the service.
@@ -213,6 +219,27 @@ impl Clients {
             u64::try_from(until_ms.saturating_sub(outage.began_wall_ms.max(since_ms))).unwrap_or(0)
         });
         (since_ms, lengths.fold(0, u64::saturating_add))
+    }
+
+    /// Whether the present time counts for its availability.
+    pub fn is_measured(&self) -> bool {
+        self.unmeasured.since_ms.is_none()
+    }
+
+    /// The time of [`Clients::downtime`] that has no outage, and in which Baton could not tell whether the service served.
+    pub fn unmeasured_ms(&self, now_wall_ms: i64) -> u64 {
+        let (since_ms, _) = self.downtime(now_wall_ms);
+        let in_outages = self.outages.iter().map(|outage| {
+            self.unmeasured.length_ms(
+                outage.began_wall_ms.max(since_ms),
+                outage.ended.map_or(now_wall_ms, |ended| ended.wall_ms),
+            )
+        });
+        self.unmeasured.length_ms(since_ms, now_wall_ms).saturating_sub(in_outages.sum())
+    }
+
+    pub(crate) fn note_measured(&mut self, is_measured: bool, now: Stamp) {
+        self.unmeasured.note(is_measured, now.wall_ms);
     }
 
     /// Begins the record, unless it has begun.
@@ -409,6 +436,17 @@ mod tests {
             assert_eq!(clients.downtime(at(100).wall_ms).1, downtime_ms);
             assert!(!clients.lacks_outage(at(38).wall_ms, at(48), Retention::default()));
         }
+    }
+
+    #[test]
+    fn unmeasured_time_leaves_out_outages_and_outlasts_the_limit_of_its_periods() {
+        let mut clients = with_outages([(5000, 5010)], Retention::default());
+        for second in (1..=150).map(|number| number * 10) {
+            clients.note_measured(false, at(second));
+            clients.note_measured(true, at(second + 1));
+        }
+        clients.note_measured(false, at(5005));
+        assert_eq!(clients.unmeasured_ms(at(5030).wall_ms), 170_000);
     }
 
     #[test]

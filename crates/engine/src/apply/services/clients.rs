@@ -41,6 +41,9 @@ impl State {
             ClientNews::Acknowledged { sent_ms } => self.services.change_managed(at, name, None, |record| {
                 record.history.note_acknowledged(*sent_ms, now.time_ms);
             }),
+            ClientNews::Measured(is_measured) => {
+                self.services.change_clients(name, |clients| clients.note_measured(*is_measured, now));
+            }
             ClientNews::Page(reason) => {
                 self.services.change_clients(name, Clients::note_page);
                 let message =

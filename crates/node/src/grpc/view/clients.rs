@@ -17,7 +17,12 @@ fn between(from_ms: i64, until_ms: i64) -> u64 {
 
 pub(super) fn availability(clients: &Clients, now_ms: i64) -> api::AvailabilityView {
     let (since_ms, down_ms) = clients.downtime(now_ms);
-    api::AvailabilityView { since_ms, watched_ms: between(since_ms, now_ms), down_ms }
+    api::AvailabilityView {
+        since_ms,
+        watched_ms: between(since_ms, now_ms),
+        down_ms,
+        unmeasured_ms: clients.unmeasured_ms(now_ms),
+    }
 }
 
 pub(super) fn canary(clients: &Clients) -> Vec<api::CanaryView> {
