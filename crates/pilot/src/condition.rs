@@ -95,6 +95,13 @@ impl<'a> Facts<'a> {
         self.condition.is_open() && self.is(self.writer, Role::Primary) && !self.has_lost_data()
     }
 
+    /// Whether a person should give up the commits of a side. Without a sound writer, it may be the last side with data.
+    pub(crate) fn may_discard(&self, region: &str) -> bool {
+        self.side(region).has_own_commits()
+            && self.is_sound()
+            && self.state.shared_server(self.service.name).is_none()
+    }
+
     /// Whether the writer runs, and lacks data that it had.
     pub(crate) fn has_lost_data(&self) -> bool {
         self.has_data()

@@ -43,10 +43,7 @@ pub(crate) fn find<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Finding> {
         let text = format!(
             "the server of {name} in {region} belongs to {other} too, so each service can destroy the data of the other. Correct one of the files"
         );
-        all.insert(
-            usize::from(facts.condition.serves() != Some(true)).min(all.len()),
-            finding(true, text, Next::Apply),
-        );
+        all.push(finding(true, text, Next::Apply));
     }
     all.extend(of_keepers(facts));
     all
@@ -146,12 +143,26 @@ fn describe(facts: &Facts<'_>, region: &str) -> String {
 }
 
 fn own_commits(facts: &Facts<'_>, region: &str) -> Option<Finding> {
-    let (side, name) = (facts.side(region), facts.service.name);
-    let text = || {
-        format!(
-            "{name} in {region} may have commits that {} lacks, and nobody has announced their loss. It stays closed until they are discarded",
-            facts.writer
+    let (name, writer) = (facts.service.name, facts.writer);
+    if !facts.side(region).has_own_commits() {
+        return None;
+    }
+    let text = format!(
+        "{name} in {region} may have commits that {writer} lacks, and nobody has announced their loss"
+    );
+    Some(if facts.may_discard(region) {
+        finding(
+            true,
+            format!("{text}. It stays closed until they are discarded"),
+            Next::Discard(name, region),
         )
-    };
-    side.has_own_commits().then(|| finding(true, text(), Next::Discard(name, region)))
+    } else {
+        // An outage calls a person by itself.
+        let is_unattended = facts.condition.is_open() && !facts.answers(writer);
+        finding(
+            is_unattended,
+            format!("{text}. Keep its data until the other problems are solved"),
+            show(facts),
+        )
+    })
 }

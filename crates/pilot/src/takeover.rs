@@ -82,6 +82,15 @@ impl<'a> Facts<'a> {
             && Some(position) < self.side(self.writer).position()
     }
 
+    /// A side that may have more data than this one, and that only needs to start to show it.
+    pub(crate) fn stopped_rival(&self, side: &str) -> Option<&'a str> {
+        self.regions().filter(|region| *region != side).find(|region| {
+            let is_stopped = matches!(self.service.role(region), Some(Role::Stopped | Role::Starting));
+            let may_have_more = self.side(region).position().is_none() || self.service.is_whole(region);
+            is_stopped && may_have_more && !self.has_just_failed(Job::Start, region)
+        })
+    }
+
     /// A person can accept the loss of a side that is stopped, because the move starts it.
     pub(crate) fn obstacle_for_person(&self, region: &str) -> Obstacle {
         match self.service.obstacle(region) {

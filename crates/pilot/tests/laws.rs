@@ -69,6 +69,7 @@ pub(crate) struct Ledger {
     pub(crate) has_accepted_loss: bool,
     /// A person has allowed a side to discard commits.
     pub(crate) has_consent: bool,
+    has_started_by_hand: bool,
     pub(crate) harm: Option<Harm>,
 }
 
@@ -284,6 +285,17 @@ impl World {
                 // The person has made this side the primary.
                 self.hosts[side_in(region)].server.is_stray = false;
                 self.wish(Wish::AcceptLoss(region.into()));
+            }
+            ["on", "the", "host", "in", region, "start", ..] if has_lost_data || has_stray => {
+                let server = &mut self.hosts[side_in(region.trim_end_matches(':'))].server;
+                // A person who cannot start it, or has tried before, runs the command in the text.
+                if server.lineage.is_some() && !std::mem::replace(&mut self.ledger.has_started_by_hand, true)
+                {
+                    server.start(self.setting);
+                } else {
+                    let text = self.decisions[0].question.clone().expect("a question").text;
+                    self.answer(text.rsplit('`').nth(1).expect("a command"));
+                }
             }
             [_, "service", "discard", _, region, ..] if has_stray || has_lost_data || is_restored => {
                 self.wish(Wish::Discard(region.into()));

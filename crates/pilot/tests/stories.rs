@@ -91,7 +91,8 @@ fn a_stopped_side_with_unknown_data_is_not_said_to_have_less() {
     world.wait(90_000);
     let question = |world: &World| world.decisions[0].question.clone().expect("a question");
     let text = question(&world).text;
-    assert!(text.contains("east is stopped, and may have more data. Start it before"), "{text}");
+    assert!(text.contains("east is stopped, and may have more data"), "{text}");
+    assert_eq!(question(&world).next, "on the host in east: start the server of shop");
 
     world.hosts[0].server.start(Setting::Guarded);
     world.wait(10_000);
@@ -257,4 +258,18 @@ fn the_time_in_which_the_canary_is_refused_is_not_measured() {
     world.wait(20_000);
     // A sender needs three seconds to report a failure.
     assert_eq!(unmeasured_ms(&world) - before_ms, 17_000);
+}
+
+#[test]
+fn the_last_side_with_data_is_never_to_be_discarded() {
+    let mut world = World::new(Setting::Database, &ROWS);
+    let advises_it =
+        |world: &World| world.decisions[0].problems.iter().any(|one| one.next.contains("discard"));
+    world.strike(Fault::PromoteByHand(1));
+    world.wait(10_000);
+    assert!(advises_it(&world));
+
+    world.strike(Fault::PowerOff(0));
+    world.wait(60_000);
+    assert!(!advises_it(&world) && world.decisions[0].question.is_some(), "{:?}", world.decisions);
 }

@@ -37,6 +37,8 @@ pub enum Next<'a> {
     CheckKeeper(&'a str),
     /// Looks at the agent in a region.
     CheckAgent(&'a str),
+    /// Starts the server of a side by hand.
+    StartServer(&'a str, &'a str),
     /// Lets an agent take steps again.
     ResumeAgent(&'a str),
     /// Lists the agents.
@@ -76,6 +78,9 @@ impl fmt::Display for Next<'_> {
             Next::ShowRun(run) => write!(f, "baton run show {run}"),
             Next::CheckKeeper(region) => write!(f, "on the host in {region}: systemctl status baton-keeper"),
             Next::CheckAgent(region) => write!(f, "on the host in {region}: systemctl status baton-agent"),
+            Next::StartServer(service, region) => {
+                write!(f, "on the host in {region}: start the server of {service}")
+            }
             Next::ResumeAgent(agent) => write!(f, "baton agent resume {agent}"),
             Next::ListAgents => write!(f, "baton agent list"),
             Next::Apply => write!(f, "baton apply FILE"),

@@ -1,12 +1,12 @@
 //! Renders the table's reason as advice to a person whose service does not serve.
 
-use baton_engine::managed::Next;
+use baton_engine::managed::{Next, Role};
 use baton_engine::services::Obstacle;
 use baton_lease::Health as Ports;
 use baton_plan::duration::format;
 use baton_plan::managed::Job;
 
-use super::verbs::last_failure;
+use super::verbs::{keeps_failing, last_failure};
 use super::{describe, show};
 use crate::facts::Facts;
 use crate::table::{MAX_SILENCE_MS, standstill};
@@ -25,17 +25,40 @@ fn advice(text: impl Into<Option<String>>, next: Next<'_>) -> Advice<'_> {
 }
 
 pub(super) fn advise<'a>(facts: &Facts<'a>, why: Why<'a>) -> Advice<'a> {
+    let plain = render(facts, why);
+    let Next::AcceptLoss(name, side) = plain.next else { return plain };
+    let Some(rival) = facts.stopped_rival(side) else { return plain };
+    let text = format!(
+        "{}. {}, and may have more data. Only if it cannot start, accept the loss with `{}`",
+        plain.text.unwrap_or_default(),
+        describe(facts, rival),
+        plain.next
+    );
+    // Baton starts the writer itself.
+    let needs_start = rival != facts.writer && facts.is(rival, Role::Stopped);
+    advice(text, if needs_start { Next::StartServer(name, rival) } else { show(facts) })
+}
+
+fn render<'a>(facts: &Facts<'a>, why: Why<'a>) -> Advice<'a> {
     let (service, writer) = (&facts.service, facts.writer);
     match why {
         Why::Moving(run) => {
-            let needs_person = Some(facts.own_outage_ms() >= MAX_SILENCE_MS);
-            Advice { needs_person, ..advice(format!("{run} moves it"), show(facts)) }
+            let side = &service.record.tasks[run].side;
+            // The outage names the failure of a side that is the writer by now.
+            let failure = last_failure(facts, Job::Move, side).filter(|_| side != writer);
+            let verb = if facts.has_just_failed(Job::Move, side) { "tries again" } else { "moves it" };
+            let text = Vec::from_iter(failure.into_iter().chain([format!("{run} {verb}")])).join(". ");
+            let is_stuck = facts.own_outage_ms() >= MAX_SILENCE_MS || keeps_failing(facts, Job::Move, side);
+            Advice { needs_person: Some(is_stuck), ..advice(text, show(facts)) }
         }
         Why::AutomationOff => advice("Automation is off".to_owned(), Next::EnableAutomation),
         Why::AgentAway => advice(None, service.remedy(writer, Obstacle::NoAgent)),
         Why::PromotionUnsettled => {
             let text = "`status` has not shown the result of its promotion".to_owned();
-            Advice { needs_person: Some(false), ..advice(text, show(facts)) }
+            Advice {
+                needs_person: Some(keeps_failing(facts, Job::Move, writer)),
+                ..advice(text, show(facts))
+            }
         }
         Why::CommitsBlocked | Why::NothingToDo => advice(None, show(facts)),
         Why::Unfenced(other) => {
@@ -44,7 +67,7 @@ pub(super) fn advise<'a>(facts: &Facts<'a>, why: Why<'a>) -> Advice<'a> {
         }
         // The order replaces a move that is under way.
         Why::Takeover(_) if let Some((run, _)) = facts.state.managed_move(service.name) => {
-            advise(facts, Why::Moving(run))
+            render(facts, Why::Moving(run))
         }
         Why::Takeover(Takeover::Possible(side)) => advise_move(facts, side),
         Why::Takeover(Takeover::Unreachable(side)) => advice(
@@ -62,18 +85,19 @@ pub(super) fn advise<'a>(facts: &Facts<'a>, why: Why<'a>) -> Advice<'a> {
             Some(other) if facts.missing_need().is_some() => {
                 advice(format!("It runs beside {other}, and waits for that"), Next::Show(other))
             }
-            _ if !service.has_agent(writer) => advise(facts, Why::AgentAway),
+            _ if !service.has_agent(writer) => render(facts, Why::AgentAway),
             _ => advice(None, show(facts)),
         },
         // Baton works on the writer. The person learns what is left if that fails.
-        _ => advise(facts, standstill(facts)),
+        _ => render(facts, standstill(facts)),
     }
 }
 
 fn advise_move<'a>(facts: &Facts<'a>, side: &'a str) -> Advice<'a> {
     let (service, writer) = (&facts.service, facts.writer);
     if facts.has_just_failed(Job::Move, side) {
-        return advice(last_failure(facts, Job::Move, side), show(facts));
+        let needs_person = keeps_failing(facts, Job::Move, side).then_some(true);
+        return Advice { needs_person, ..advice(last_failure(facts, Job::Move, side), show(facts)) };
     }
     let loss = service
         .loss_ms(side)
@@ -108,10 +132,6 @@ fn advise_despite<'a>(
         (Next::AcceptLoss(..), Some(other)) if facts.side(other).position().is_some() => {
             format!(". {other} has less data")
         }
-        (Next::AcceptLoss(..), Some(other)) => format!(
-            ". {}, and may have more data. Start it before you accept the loss, so that Baton can compare both sides",
-            describe(facts, other)
-        ),
         (Next::CheckAgent(_) | Next::ListAgents, _) if facts.has_lost_data() => {
             format!(
                 ". If the data in {side} is gone for good, `{}` gives it up",

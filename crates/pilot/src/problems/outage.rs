@@ -65,6 +65,12 @@ pub(crate) fn cause(facts: &Facts<'_>) -> String {
         {
             format!("{writer} does not answer")
         }
+        _ if service.record.is_promoting()
+            && facts.side(writer).is_changing()
+            && service.has_agent(writer) =>
+        {
+            format!("{writer} is not promoted yet")
+        }
         _ if let Some(cause) = of_canary => cause,
         _ if facts.has_lost_data() => format!("{writer} lacks data that it had, or has another history"),
         Ports::Down if facts.is(writer, Role::Primary) => {

@@ -33,6 +33,7 @@ pub(super) fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Finding> {
             (format!("{region} does not follow {}", facts.writer), show(facts))
         }
         Some(obstacle) => (service.describe(region, obstacle), show(facts)),
+        None if service.has_gap(region) => return None,
         None if !service.is_witness(region) => {
             (format!("{} has not confirmed a lease that can run out", facts.writer), show(facts))
         }

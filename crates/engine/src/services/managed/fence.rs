@@ -43,7 +43,7 @@ impl<'a> ManagedService<'a> {
     }
 
     /// Whether clients can reach a side past its keeper.
-    pub(crate) fn has_gap(&self, region: &str) -> bool {
+    pub fn has_gap(&self, region: &str) -> bool {
         let Some((lease, side)) = self.lease_of(region) else { return false };
         (lease.coverage(side).has_gap() || self.unprotected_address(region).is_some())
             && !lease.is_declared_off(side)
