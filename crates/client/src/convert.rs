@@ -124,6 +124,8 @@ fn service(file: api::AutomationView) -> Option<Service> {
         health: if wire.health.is_empty() { "unknown".to_owned() } else { wire.health },
         down_since: view(wire.down_since_ms),
         needs_person: wire.needs_person,
+        is_handled: wire.is_handled,
+        offers: view(wire.offers),
         work: view(wire.work),
         needs: wire.needs,
         can_move: wire.can_move,

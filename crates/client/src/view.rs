@@ -49,7 +49,7 @@ pub use run::{
     RunList, RunSummary, RunView, StartedRun,
 };
 pub use service::{
-    Service, ServiceDetails, ServiceLease, ServiceLimits, ServiceList, ServiceSide, ServiceWork,
+    Service, ServiceDetails, ServiceLease, ServiceLimits, ServiceList, ServiceOffer, ServiceSide, ServiceWork,
 };
 pub use shared::{
     ChangeResult, Holder, Lock, LockList, LossDeclaration, Region, RegionList, Resource, ResourceList,

@@ -11,6 +11,7 @@
 //! | How healthy is a service? What do the results of its canary mean? | `health`, `canary` |
 //! | Who sends the canary? When does an outage begin and end? | `clients` |
 //! | What is wrong, and when does that call a person? | `problems`; `handwritten` for services with plans of their own |
+//! | What can a person do now? Is waiting better? | `offers` |
 //! | What is Baton doing for a service? | `work` |
 //! | Which side of an active-active service gets traffic? | `traffic` |
 //! | How often is `status` asked? When is the permit timed? | `watch` |
@@ -23,6 +24,7 @@ mod finding;
 mod handwritten;
 mod health;
 mod needs;
+mod offers;
 mod problems;
 mod runs;
 mod table;
@@ -40,6 +42,7 @@ pub use crate::clients::{Sample, client_news, lapse_news, senders};
 pub use crate::condition::HANG_LOSS_MS;
 use crate::facts::Facts;
 use crate::health::Judged;
+pub use crate::offers::offers;
 pub use crate::table::{ROWS, Row};
 pub use crate::traffic::{TRAFFIC_ROWS, risks_of_draining};
 pub use crate::watch::{can_take_over, due_sides};
@@ -57,6 +60,8 @@ pub struct Decision {
     pub problems: Vec<Problem>,
     /// The first problem that needs a person.
     pub question: Option<Question>,
+    /// Baton does something that can help, so a person should wait.
+    pub is_handled: bool,
     /// What shall happen now. A service with handwritten plans gets no orders.
     pub orders: Vec<Order>,
 }
@@ -103,6 +108,11 @@ pub fn decide_by(rows: &[Row], state: &State, name: &str, now: Stamp) -> Option<
         Health::Serving if !problems.is_empty() => Health::Degraded,
         health => health,
     };
+    let is_helping = match &judged {
+        Judged::Managed(facts) | Judged::ActiveActive(facts) => offers::is_helping(facts, &rulings),
+        Judged::Handwritten(_) => !work(state, name).is_empty(),
+    };
+    let is_handled = is_helping && question.is_none();
     let mut orders = Vec::from_iter(rulings.into_iter().flat_map(|ruling| ruling.orders));
     if let Judged::Managed(facts) | Judged::ActiveActive(facts) = &judged {
         orders.extend(report(facts, health, question.as_ref()).map(Order::Report));
@@ -114,7 +124,7 @@ pub fn decide_by(rows: &[Row], state: &State, name: &str, now: Stamp) -> Option<
         Health::Unknown => outage,
         _ => None,
     };
-    Some(Decision { health, down_since_wall_ms, problems, question, orders })
+    Some(Decision { health, down_since_wall_ms, problems, question, is_handled, orders })
 }
 
 /// The report, if the log lacks it. Each command that continues is paged once, and once more if the service goes down.

@@ -2,7 +2,7 @@
 
 use baton_engine::Command;
 use baton_engine::clients::{ClientNews, Receipt, Span, Trace};
-use baton_engine::managed::Wish;
+use baton_engine::managed::{Next, Wish};
 use baton_lease::Lapse;
 use baton_pilot::{ROWS, Sample};
 
@@ -272,4 +272,59 @@ fn the_last_side_with_data_is_never_to_be_discarded() {
     world.strike(Fault::PowerOff(0));
     world.wait(60_000);
     assert!(!advises_it(&world) && world.decisions[0].question.is_some(), "{:?}", world.decisions);
+}
+
+#[test]
+fn a_loss_is_offered_only_during_an_outage_and_after_the_fence() {
+    fn offers(world: &World) -> Vec<Next<'_>> {
+        baton_pilot::offers(&world.state, "shop", world.now())
+    }
+    let mut world = World::new(Setting::Database, &ROWS);
+    assert_eq!(offers(&world), [Next::Enter("shop", "west"), Next::Pause("shop")]);
+
+    world.hosts[1].is_stalled = true;
+    world.wait(40_000);
+    assert_eq!(offers(&world), [Next::Pause("shop")]);
+
+    world.strike(Fault::PowerOff(0));
+    world.wait(20_000);
+    assert_eq!(offers(&world), [Next::Pause("shop"), Next::DeclareOff("shop", "east")]);
+
+    let (request, service, region, reason) =
+        (world.request(), "shop".into(), "east".into(), "it is off".into());
+    assert!(world.propose(Command::SetService { request, service, region, active: false, reason }));
+    world.wait(2000);
+    assert_eq!(offers(&world), [Next::Pause("shop"), Next::AcceptLoss("shop", "west")]);
+}
+
+#[test]
+fn a_person_is_told_to_wait_only_while_baton_can_help() {
+    let calm = World::new(Setting::Database, &ROWS);
+    for (faults, is_handled) in
+        [(&[Fault::CrashAndRecover(0)][..], true), (&[Fault::PowerOff(0), Fault::PowerOff(1)], false)]
+    {
+        let mut world = calm.clone();
+        assert!(faults.iter().all(|fault| world.strike(*fault)));
+        world.wait(12_000);
+        assert_eq!((world.decisions[0].is_handled, &world.decisions[0].question), (is_handled, &None));
+    }
+
+    let mut world = calm;
+    world.strike(Fault::PowerOff(0));
+    for tick in 0..120 {
+        world.strike(Fault::RefusePromotion(1));
+        world.tick();
+        assert!(tick < 40 || !world.decisions[0].is_handled, "{:?}", world.decisions);
+    }
+}
+
+#[test]
+fn one_line_names_the_rows_that_apply_and_their_reasons() {
+    let mut world = World::new(Setting::Database, &ROWS);
+    let explain = |world: &World| baton_pilot::explain(&world.state, "shop", world.now()).unwrap();
+    assert_eq!(explain(&world), "no row applies: NothingToDo");
+
+    world.strike(Fault::CrashAndRecover(0));
+    world.wait(5000);
+    assert_eq!(explain(&world), "`wait for a writer that starts` waits: MayReturn");
 }

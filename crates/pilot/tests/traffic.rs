@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use baton_engine::command::{AgentInstance, AttemptResult, Join, MoveRequest, Request};
 use baton_engine::effect::{AgentAction, Assignment, Call};
-use baton_engine::managed::{Health, Status, Topology};
+use baton_engine::managed::{Health, Next, Status, Topology};
 use baton_engine::step::Outcome;
 use baton_engine::{Batch, Command, Effect, Stamp, State, invariants};
 use baton_pilot::{Row, TRAFFIC_ROWS};
@@ -451,4 +451,15 @@ fn one_answer_drains_no_side_whose_agent_then_hangs() {
     shop.sides[0].heard += 2;
     shop.wait(20).unwrap();
     assert_eq!((shop.sides[0].shares, shop.sides[0].returns.len()), ([100; 2], 0));
+}
+
+#[test]
+fn the_drain_of_the_last_healthy_side_is_not_offered() {
+    let mut shop = Shop::new(2, &TRAFFIC_ROWS);
+    shop.strike(Errors(0, 100));
+    shop.wait(20).unwrap();
+    assert_eq!(
+        baton_pilot::offers(&shop.state, "shop", shop.stamp()),
+        [Next::Enter("shop", "east"), Next::Pause("shop")]
+    );
 }

@@ -25,12 +25,6 @@ pub fn may_be_down(service: &Service) -> bool {
     rank(service) <= 1
 }
 
-/// Whether a person should wait: Baton works on its trouble, or no command would help yet.
-pub fn is_handled(service: &Service) -> bool {
-    let has_remedy = service.problems.first().and_then(|problem| remedy(service, problem)).is_some();
-    !service.needs_person && (!service.work.is_empty() || may_be_down(service) && !has_remedy)
-}
-
 /// The command that helps with a problem, for a view that shows the whole service already.
 pub fn remedy<'a>(service: &Service, problem: &'a ReadinessProblem) -> Option<&'a str> {
     (problem.next != format!("baton service show {}", service.name)).then_some(&problem.next)

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use baton_client::view::{
     AgentStatus, ClusterStatus, Health, MoveList, MoveStatus, Region, RunSummary, Service, Time,
 };
-use baton_report::services::{headline, is_handled, is_urgent, sort, worst};
+use baton_report::services::{headline, is_urgent, sort, worst};
 use owo_colors::OwoColorize;
 use serde::Serialize;
 
@@ -150,7 +150,7 @@ fn render_service(service: &Service) -> String {
     for work in &service.work {
         let _ = writeln!(text, "  now: {} {}", work.run, work.purpose);
     }
-    let _ = match is_handled(service) {
+    let _ = match service.is_handled {
         true => writeln!(text, "  next: wait; Baton calls a person if this lasts"),
         false => writeln!(text, "  next: {}", printable(&problem.next)),
     };

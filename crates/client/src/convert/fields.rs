@@ -29,6 +29,7 @@ views! {
     // Services
     ManagedSideView => ServiceSide { region, host, port, primary, role, position, lineage, follows, open, loss_ms, share, drained_by, sick, obstacle, may_take_over, unfenced, has_own_commits }
     ServiceWorkView => ServiceWork { run, purpose }
+    ServiceOfferView => ServiceOffer { action, region }
     CanaryView => CanaryResult { from, side, failure }
     AvailabilityView => Availability { since = since_ms, watched_ms, down_ms, unmeasured_ms }
     OutageView => Outage {

@@ -43,6 +43,10 @@ pub struct Service {
     pub down_since: Option<Time>,
     /// Whether it waits for a person. Its first problem then names the command that continues.
     pub needs_person: bool,
+    /// Whether Baton does something that can help, so that a person should wait.
+    pub is_handled: bool,
+    /// What a person can do now, if Baton manages it. The least dangerous comes first.
+    pub offers: Vec<ServiceOffer>,
     /// The runs that work on it.
     pub work: Vec<ServiceWork>,
     /// The services without which it cannot serve.
@@ -132,6 +136,16 @@ pub struct ServiceSide {
     pub unfenced: Option<String>,
     /// Whether it has commits that the primary lacks, and that only a person may discard.
     pub has_own_commits: bool,
+}
+
+/// Something that a person can do with a managed service.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct ServiceOffer {
+    /// `enter`, `leave`, `pause`, `resume`, `discard`, `declare_off` or `accept_loss`. Later releases may add others.
+    pub action: String,
+    /// The side that it concerns.
+    pub region: Option<String>,
 }
 
 /// A run that works on a service.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use baton_client::view::{Health, PlanReadiness, RegionList, RegionStatus, Service};
-use baton_report::services::{Duty, describe_side, is_handled, is_urgent, remedy};
+use baton_report::services::{Duty, describe_side, is_urgent, remedy};
 use maud::{Markup, html};
 
 use super::layout::Card;
@@ -55,7 +55,7 @@ pub(super) fn render_state(service: &Service, clock: PageClock) -> Markup {
         dl class="pairs" {
             @if let Some(since) = service.down_since { dt { "Down since" } dd { (time(Some(since))) ", for " (clock.since(since)) } }
             @for work in &service.work { dt { "Now" } dd { a href=(address::run(&work.run)) { (work.run) } " " (work.purpose) } }
-            @if is_handled(service) { dt { "Next" } dd { "Wait. Baton calls a person if this lasts." } }
+            @if service.is_handled { dt { "Next" } dd { "Wait. Baton calls a person if this lasts." } }
             @else if let Some(next) = service.problems.first().and_then(|problem| remedy(service, problem)) { dt { "Next" } dd { code { (next) } } }
         }
     }

@@ -1,6 +1,6 @@
 //! The decisions that a service offers in its present state.
 
-use baton_client::view::{Danger, Health, Service, ServiceSide, ServiceState};
+use baton_client::view::{Danger, Service, ServiceOffer, ServiceState};
 use baton_report::services::may_be_down;
 use maud::html;
 
@@ -23,71 +23,31 @@ pub(crate) enum Decision {
 }
 
 impl Decision {
-    /// Those that are possible now, the least dangerous first.
+    /// Those that are possible now, the least dangerous first. For a managed service, the pilot chooses them.
     pub(crate) fn all(service: &Service) -> Vec<Decision> {
-        let (sides, is_down) = (service.sides.iter(), may_be_down(service));
-        let region = |side: &ServiceSide| side.region.clone();
-        let mut all = Vec::new();
-        if service.sides.is_empty() {
-            let is_active = |region: &&String| {
-                ServiceState::from_name(&service.regions[*region]) != ServiceState::Inactive
-            };
-            let (left, entered): (Vec<_>, Vec<_>) =
-                service.regions.keys().filter(|_| service.can_move).partition(is_active);
-            all.extend(
-                entered
-                    .into_iter()
-                    .filter(|region| !service.silent.contains(region))
-                    .cloned()
-                    .map(Decision::Enter),
-            );
-            all.extend(
-                left.into_iter().filter(|_| service.limits.at_most.is_none()).cloned().map(Decision::Leave),
-            );
-            return all;
-        } else if service.health() == Health::Paused {
-            return vec![Decision::Resume];
+        if !service.sides.is_empty() {
+            return service.offers.iter().filter_map(Decision::of).collect();
         }
-        let can_enter = |side: &&ServiceSide| {
-            side.share.map_or(!side.primary && side.obstacle.is_none(), |share| share < 100)
-        };
-        all.extend(sides.clone().filter(can_enter).map(region).map(Decision::Enter));
-        let has_relief = |side: &&ServiceSide| {
-            sides.clone().any(|other| other.region != side.region && other.share > Some(0) && !other.sick)
-        };
-        all.extend(
-            sides
-                .clone()
-                .filter(|side| side.share > Some(0))
-                .filter(has_relief)
-                .map(region)
-                .map(Decision::Leave),
-        );
-        all.push(Decision::Pause);
-        all.extend(
-            sides
-                .clone()
-                .filter(|side| side.has_own_commits && !side.primary)
-                .map(region)
-                .map(Decision::Discard),
-        );
-        let has_data = |side: &&ServiceSide| {
-            side.open.is_some() && side.may_take_over && side.position.is_some() && side.role != "unknown"
-        };
-        let loses = |side: &&ServiceSide| match side.primary {
-            true => service.needs_person && side.role != "stopped" && side.open == Some(false),
-            false => side.obstacle.is_some(),
-        };
-        for side in sides.filter(|_| is_down).filter(has_data).filter(loses) {
-            let decision = side
-                .unfenced
-                .clone()
-                .map_or_else(|| Decision::AcceptLoss(region(side)), Decision::DeclareOff);
-            if !all.contains(&decision) {
-                all.push(decision);
-            }
-        }
-        all
+        let is_active =
+            |region: &String| ServiceState::from_name(&service.regions[region]) != ServiceState::Inactive;
+        let (left, entered): (Vec<_>, Vec<_>) =
+            service.regions.keys().filter(|_| service.can_move).cloned().partition(is_active);
+        let entered = entered.into_iter().filter(|region| !service.silent.contains(region));
+        let left = left.into_iter().filter(|_| service.limits.at_most.is_none());
+        entered.map(Decision::Enter).chain(left.map(Decision::Leave)).collect()
+    }
+
+    fn of(offer: &ServiceOffer) -> Option<Decision> {
+        Some(match (offer.action.as_str(), offer.region.clone()) {
+            ("enter", Some(region)) => Decision::Enter(region),
+            ("leave", Some(region)) => Decision::Leave(region),
+            ("accept_loss", Some(region)) => Decision::AcceptLoss(region),
+            ("declare_off", Some(region)) => Decision::DeclareOff(region),
+            ("discard", Some(region)) => Decision::Discard(region),
+            ("pause", _) => Decision::Pause,
+            ("resume", _) => Decision::Resume,
+            _ => return None,
+        })
     }
 
     /// Its value in a form.
@@ -186,45 +146,24 @@ pub(super) fn render(service: &Service, forms: &FormOptions) -> Part {
 
 #[cfg(test)]
 mod tests {
+    use baton_client::view::ServiceSide;
+
     use super::*;
 
-    fn service(health: &str, change: fn(&mut ServiceSide, &mut ServiceSide)) -> Service {
-        let [mut east, mut west] = ["east", "west"].map(|region| {
-            let mut side = ServiceSide::default();
-            (side.region, side.role, side.may_take_over) = (region.into(), "standby".into(), true);
-            (side.open, side.position) = (Some(true), Some(7));
-            side
-        });
-        (east.primary, east.role) = (true, "unknown".into());
-        change(&mut east, &mut west);
-        let mut service = Service::default();
-        (service.health, service.sides) = (health.into(), vec![east, west]);
-        service
-    }
-
-    /// A `!` marks a decision that must be confirmed.
-    fn offers(service: &Service) -> String {
-        let mark = |one: &Decision| one.value() + if one.danger(service).is_some() { "!" } else { "" };
-        Vec::from_iter(Decision::all(service).iter().map(mark)).join(" ")
-    }
-
     #[test]
-    fn a_loss_can_be_accepted_only_during_an_outage_and_after_the_fence() {
-        let lags = |_: &mut ServiceSide, west: &mut ServiceSide| west.obstacle = Some("it lags".into());
-        assert_eq!(offers(&service("down", |_, _| {})), "to:west pause");
-        assert_eq!(offers(&service("degraded", lags)), "pause");
-        assert_eq!(offers(&service("down", lags)), "pause accept-loss:west!");
-        let unfenced = service("unknown", |_, west| {
-            (west.obstacle, west.unfenced) = (Some("it lags".into()), Some("east".into()))
-        });
-        assert_eq!(offers(&unfenced), "pause off:east!");
-    }
-
-    #[test]
-    fn the_last_healthy_side_cannot_be_drained_and_a_sick_one_returns_only_after_a_warning() {
-        let drained = service("degraded", |east, west| {
-            (east.share, east.sick, west.share) = (Some(0), true, Some(100))
-        });
-        assert_eq!(offers(&drained), "to:east! pause");
+    fn dangerous_offers_must_be_confirmed_and_unknown_ones_are_left_out() {
+        let (mut service, mut east) = (Service::default(), ServiceSide::default());
+        (east.region, east.sick) = ("east".into(), true);
+        service.sides.push(east);
+        for words in
+            ["enter west", "enter east", "pause", "a-later-word", "declare_off east", "accept_loss west"]
+        {
+            let (mut offer, mut words) = (ServiceOffer::default(), words.split(' ').map(str::to_owned));
+            (offer.action, offer.region) = (words.next().unwrap(), words.next());
+            service.offers.push(offer);
+        }
+        let mark = |one: &Decision| one.value() + if one.danger(&service).is_some() { "!" } else { "" };
+        let marked = Vec::from_iter(Decision::all(&service).iter().map(mark));
+        assert_eq!(marked, ["to:west", "to:east!", "pause", "off:east!", "accept-loss:west!"]);
     }
 }

@@ -3,7 +3,7 @@
 use baton_api as api;
 use baton_engine::RegionStatus;
 use baton_engine::State;
-use baton_engine::managed::{Role, SideState};
+use baton_engine::managed::{Next, Role, SideState};
 use baton_engine::services::ManagedService;
 use baton_lease::Lease;
 use baton_plan::managed::ManagedSide;
@@ -32,6 +32,8 @@ pub(crate) fn service(state: &State, name: &str, is_listed: bool) -> Option<api:
         health: decision.health.word().to_owned(),
         down_since_ms: decision.down_since_wall_ms,
         needs_person: decision.question.is_some(),
+        is_handled: decision.is_handled,
+        offers: baton_pilot::offers(state, name, now).into_iter().filter_map(offer).collect(),
         sides: managed
             .iter()
             .flat_map(|managed| managed.file.sides.iter().map(|one| side(managed, one)))
@@ -56,6 +58,20 @@ pub(crate) fn service(state: &State, name: &str, is_listed: bool) -> Option<api:
         defaults: state.services.defaults(name, None).into_iter().collect(),
         lease: record.lease().zip(state.describe_lease(name)).map(|(own, summary)| lease(own, summary)),
     })
+}
+
+fn offer(next: Next<'_>) -> Option<api::ServiceOfferView> {
+    let (action, region) = match next {
+        Next::Enter(_, region) => ("enter", region),
+        Next::Leave(_, region) => ("leave", region),
+        Next::Pause(_) => ("pause", ""),
+        Next::Resume(_) => ("resume", ""),
+        Next::Discard(_, region) => ("discard", region),
+        Next::DeclareOff(_, region) => ("declare_off", region),
+        Next::AcceptLoss(_, region) => ("accept_loss", region),
+        _ => return None,
+    };
+    Some(api::ServiceOfferView { action: action.to_owned(), region: region.to_owned() })
 }
 
 fn side(service: &ManagedService<'_>, side: &ManagedSide) -> api::ManagedSideView {

@@ -1,0 +1,89 @@
+//! What a person can do with a managed service now, and whether waiting is better.
+
+use baton_engine::managed::{FULL_SHARE, Next, Share, Topology};
+use baton_engine::services::Obstacle;
+use baton_engine::{Stamp, State};
+
+use crate::facts::Facts;
+use crate::takeover::Takeover;
+use crate::verdict::{Ruling, Why};
+
+/// The steps that make sense for a managed service now, the least dangerous first.
+pub fn offers<'a>(state: &'a State, name: &str, now: Stamp) -> Vec<Next<'a>> {
+    let Some(facts) = Facts::of(state, name, now) else { return Vec::new() };
+    let name = facts.service.name;
+    if facts.service.record.pause.is_some() {
+        vec![Next::Resume(name)]
+    } else if facts.service.topology == Topology::ActiveActive {
+        [shifts(&facts), vec![Next::Pause(name)]].concat()
+    } else if facts.has_writer() {
+        [moves(&facts), vec![Next::Pause(name)], sacrifices(&facts)].concat()
+    } else {
+        vec![Next::Pause(name)]
+    }
+}
+
+fn shifts<'a>(facts: &Facts<'a>) -> Vec<Next<'a>> {
+    let (service, mut all) = (&facts.service, Vec::new());
+    for region in facts.regions().filter(|region| service.runner(region).is_some()) {
+        let Share { percent: Some(percent), .. } = facts.side(region).share else { continue };
+        if percent < FULL_SHARE {
+            all.push(Next::Enter(service.name, region));
+        }
+        if percent > 0 && service.keeps_traffic(|other| other == region || facts.side(other).share.is_sick) {
+            all.push(Next::Leave(service.name, region));
+        }
+    }
+    all
+}
+
+fn moves<'a>(facts: &Facts<'a>) -> Vec<Next<'a>> {
+    let service = &facts.service;
+    let goals =
+        facts.others().filter(|region| service.file.beside.is_none() && service.obstacle(region).is_none());
+    goals.map(|region| Next::Enter(service.name, region)).collect()
+}
+
+/// The steps that can lose data.
+fn sacrifices<'a>(facts: &Facts<'a>) -> Vec<Next<'a>> {
+    let service = &facts.service;
+    let discarded = facts.others().filter(|region| facts.may_discard(region));
+    let mut all = Vec::from_iter(discarded.map(|region| Next::Discard(service.name, region)));
+    if facts.condition.serves() == Some(true) {
+        return all;
+    }
+    let obstructed = facts.others().filter(|region| service.obstacle(region).is_some());
+    for region in obstructed.chain(facts.has_lost_data().then_some(facts.writer)) {
+        let next = service.remedy(region, facts.obstacle_for_person(region));
+        let is_sensible = match next {
+            Next::AcceptLoss(..) => {
+                facts.side(region).position().is_some() && facts.stopped_rival(region).is_none()
+            }
+            Next::DeclareOff(_, other) => !service.has_keeper(other),
+            _ => false,
+        };
+        if is_sensible && !all.contains(&next) {
+            all.push(next);
+        }
+    }
+    all
+}
+
+/// Whether Baton does something that can help. A run that has failed twice in a row will hardly help at the third time.
+pub(crate) fn is_helping(facts: &Facts<'_>, rulings: &[Ruling<'_>]) -> bool {
+    let record = facts.service.record;
+    let streak =
+        record.ended.back().map(|last| facts.streak(last.task.job, &last.task.side)).unwrap_or_default();
+    if matches!(streak[..], [last, before, ..] if last.failure.is_some() && before.failure.is_some()) {
+        return false;
+    }
+    !record.tasks.is_empty()
+        || rulings.iter().any(|ruling| match ruling.why {
+            Why::Paused | Why::StateUnconfirmed | Why::AutomationOff | Why::WriterUnknown => false,
+            Why::MayReturn | Why::PromotionUnsettled => facts.side(facts.writer).failure.is_none(),
+            Why::Takeover(Takeover::Obstructed(side, Obstacle::NoAnswer)) => {
+                facts.side(side).failure.is_none()
+            }
+            _ => ruling.row.is_some(),
+        })
+}
