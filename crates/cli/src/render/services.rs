@@ -190,7 +190,11 @@ fn render_sides(service: &Service) -> String {
             or_dash(side.open.map(|is_open| if is_open { "allowed" } else { "refused" })),
             or_dash(side.position),
             or_dash(side.lineage.as_ref()),
-            or_dash(side.loss_ms.map(|ms| baton_plan::duration::format(ms.next_multiple_of(100)))),
+            or_dash(
+                side.behind_ms
+                    .or(side.loss_ms)
+                    .map(|ms| baton_plan::duration::format(ms.next_multiple_of(100))),
+            ),
         ];
         table.row(cells.map(Cell::from));
     }

@@ -27,7 +27,7 @@ views! {
     wire;
 
     // Services
-    ManagedSideView => ServiceSide { region, host, port, primary, role, position, lineage, follows, open, loss_ms, share, drained_by, sick, obstacle, may_take_over, unfenced, has_own_commits }
+    ManagedSideView => ServiceSide { region, host, port, primary, role, position, lineage, follows, open, loss_ms, behind_ms, share, drained_by, sick, obstacle, may_take_over, unfenced, has_own_commits }
     ServiceWorkView => ServiceWork { run, purpose }
     ServiceOfferView => ServiceOffer { action, region }
     CanaryView => CanaryResult { from, side, failure }

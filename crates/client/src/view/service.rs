@@ -122,6 +122,8 @@ pub struct ServiceSide {
     pub open: Option<bool>,
     /// The time of writes that a move to it would lose at most, if that is known.
     pub loss_ms: Option<u64>,
+    /// How far a copy that follows was behind at its last answer. `loss_ms` adds the writes that may have come since.
+    pub behind_ms: Option<u64>,
     /// In an active-active service: the percentage of its usual traffic that it should get.
     pub share: Option<u32>,
     /// The person who has drained it.

@@ -186,6 +186,12 @@ impl History {
         Some(copies.map(|region| self.shown(region)).fold(from, u64::max))
     }
 
+    /// For how long the writer had been known to have more than this position at that time.
+    pub(super) fn behind_ms(&self, position: u64, asked_ms: u64) -> u64 {
+        let next = self.marks.iter().find(|mark| mark.position > position);
+        next.map_or(0, |mark| asked_ms.saturating_sub(mark.first.time_ms))
+    }
+
     /// The time of writes that a side at this position lacks at most, if the writer takes none after `end`.
     pub(super) fn loss_ms(&self, position: u64, end: Stamp) -> Option<u64> {
         let (had, newest) = (self.marks.iter().rfind(|mark| mark.position <= position)?, self.marks.last()?);
@@ -217,6 +223,15 @@ mod tests {
         let history = history([(10, 100), (12, 120), (14, 140)]);
         let losses = [99, 100, 139, 500].map(|position| history.loss_ms(position, at(20)));
         assert_eq!(losses, [None, Some(10_000), Some(8000), Some(6000)]);
+    }
+
+    #[test]
+    fn a_copy_is_behind_only_if_it_lacks_what_the_writer_had_shown_before() {
+        let history = history([(10, 100), (12, 120), (14, 140)]);
+        assert_eq!(
+            [99, 100, 120, 140].map(|position| history.behind_ms(position, 13_000)),
+            [3000, 1000, 0, 0]
+        );
     }
 
     #[test]

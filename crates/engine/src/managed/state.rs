@@ -287,6 +287,11 @@ impl ManagedState {
         own.is_some() && own == self.history.lineage.as_ref()
     }
 
+    /// How far a copy was behind the writer at its last answer.
+    pub fn behind_ms(&self, region: &str) -> Option<u64> {
+        Some(self.history.behind_ms(self.intact_position(region)?, self.sides.get(region)?.asked_ms))
+    }
+
     /// The position of a copy, unless it lacks something that it had.
     pub(crate) fn intact_position(&self, region: &str) -> Option<u64> {
         let side =

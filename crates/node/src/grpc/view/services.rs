@@ -95,6 +95,7 @@ fn side(service: &ManagedService<'_>, side: &ManagedSide) -> api::ManagedSideVie
             .has_data()
             .then(|| keeper.map_or(service.is_open(region), |keeper| keeper.is_open)),
         loss_ms: service.loss_ms(region).filter(|_| service.writer() != Some(region)),
+        behind_ms: service.record.behind_ms(region).filter(|_| service.follows(region)),
         share: share.and_then(|share| share.percent).map(u32::from),
         drained_by: share.and_then(|share| share.drained_by.clone()).unwrap_or_default(),
         obstacle: service
