@@ -8,7 +8,8 @@ use crate::output;
 /// Flags of `baton ready`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct ReadyArgs {
-    /// A registered plan [default: the recoveries of all services, and all plans with `objectives.rto` or `spec.ready`]
+    /// A registered plan, or else a service [default: the recoveries of all services, and all plans with `objectives.rto` or `spec.ready`]
+    #[arg(value_name = "NAME")]
     plan: Option<String>,
     /// A parameter of the plan; may be repeated. With certificates, this requires the role `operator`
     #[arg(long = "param", value_name = "K=V", value_parser = parse_key_value)]

@@ -66,6 +66,20 @@ fn it_is_restarted_and_moved_and_its_old_side_is_stopped_when_that_returns() {
 }
 
 #[test]
+fn status_and_ready_take_its_name() {
+    let cluster = start();
+    assert_eq!(cluster.json(&["status", "web"])["services"][0]["name"], "web");
+    cluster.baton(&["status", "shop"]).fails_with(4, "shop");
+    let ready = cluster.json(&["ready", "web"]);
+    assert_eq!((&ready["services"][0]["service"], &ready["plans"]), (&json!("web"), &json!([])));
+    cluster.baton(&["ready", "web", "--param", "to=west"]).fails_with(2, "only a plan has parameters");
+
+    cluster.plan("web", "  steps: [{name: a, wait: 1s}]\n");
+    let ready = cluster.json(&["ready", "web"]);
+    assert_eq!((&ready["services"], &ready["plans"][0]["plan"]), (&json!([]), &json!("web")));
+}
+
+#[test]
 fn a_command_that_always_fails_pages_once_with_its_last_lines() {
     let mut cluster = start();
     let observed = cluster.observe_server(1);

@@ -14,6 +14,7 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(600);
 impl Client {
     /// Checks one plan, or all that have an objective or `spec.ready`. `params` and `if_lost` replace what the plans
     /// assume. With `stale`, nothing is checked, and any coordinator answers with the recorded results.
+    /// If no plan has the name `plan`, the service of that name is checked.
     ///
     /// # Errors
     /// [`Error::NotFound`] for an unknown plan, [`Error::Usage`] for an invalid value, [`Error::Refused`] for `params`

@@ -32,7 +32,20 @@ impl OperatorService {
                 site_regions(&request.if_lost).try_for_each(|region| check_region(region, &known))?;
             }
             let losses = select_services(state, &request, &voters, takeover_ms);
-            let mut surveys = select_plans(state, &request)?;
+            let name = &request.plan;
+            let mut surveys = if !is_about_service(state, &request) {
+                select_plans(state, &request)?
+            } else if !request.params.is_empty() {
+                return Err(Status::invalid_argument(format!(
+                    "{name} is a service, and only a plan has parameters"
+                )));
+            } else if losses.is_empty() {
+                return Err(Status::not_found(format!(
+                    "{name} has no recovery to check; `baton service show {name}` says where it is active"
+                )));
+            } else {
+                Vec::new()
+            };
             // A plan that needs to be told which region to leave is covered by its services.
             let recoveries = || losses.iter().filter_map(|loss| loss.recovery.as_ref());
             surveys.retain(|survey| {
@@ -89,6 +102,12 @@ fn check_region(if_lost: &str, regions: &BTreeSet<&str>) -> Result<(), Status> {
     )))
 }
 
+/// Whether the request names a service. A plan of the same name wins.
+fn is_about_service(state: &State, request: &GetReadinessRequest) -> bool {
+    state.service(&request.plan).is_some()
+        && !state.plans.iter().any(|(name, history)| *name == request.plan && history.version(None).is_some())
+}
+
 /// The services of a request, which has none if it is about plans and their parameters.
 fn select_services(
     state: &State,
@@ -96,7 +115,9 @@ fn select_services(
     voters: &[Voter],
     takeover_ms: u64,
 ) -> Vec<view::ServiceLoss> {
-    let names = state.service_names().filter(|_| request.plan.is_empty() && request.params.is_empty());
+    let wants_all = request.plan.is_empty() && request.params.is_empty();
+    let is_named = is_about_service(state, request);
+    let names = state.service_names().filter(|name| wants_all || is_named && *name == request.plan.as_str());
     let site = Some(request.if_lost.as_str()).filter(|site| !site.is_empty());
     let losses = names.flat_map(|name| {
         let others = view::other_losses(state, name, site, |site| {
