@@ -60,11 +60,7 @@ const RARE: [(&str, &[&str], &str); 14] = [
         &["graph", "watch", "trace", "verify", "note"],
         "notes, graphs, traces and the integrity of a timeline",
     ),
-    (
-        "baton service",
-        &["register", "list", "discard", "delete"],
-        "listing and deleting services, and discarding commits",
-    ),
+    ("baton service", &["register"], "registering a single file"),
     (
         "baton trigger",
         &["register", "show", "test", "disable", "enable", "delete"],
@@ -129,9 +125,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_help_shows_at_most_80_groups_and_commands() {
+    fn the_help_shows_at_most_83_groups_and_commands() {
         let visible = paths(&command());
-        assert!(visible.len() <= 80, "{} are visible; add one to RARE: {visible:?}", visible.len());
+        assert!(visible.len() <= 83, "{} are visible; add one to RARE: {visible:?}", visible.len());
     }
 
     #[test]
@@ -162,6 +158,14 @@ mod tests {
             "baton keeper --data-dir d --region r --listen 127.0.0.1:1 --protect a=1 --servers s:1 --data-dir d",
         ] {
             command().try_get_matches_from(line.split(' ')).expect(line);
+        }
+    }
+
+    #[test]
+    fn the_help_shows_how_to_list_delete_and_repair_services() {
+        let visible = paths(&command());
+        for path in ["service list", "service delete", "service discard"] {
+            assert!(visible.iter().any(|one| one == path), "{path}");
         }
     }
 }
