@@ -9,6 +9,7 @@ mod schedule;
 mod service;
 mod trigger;
 
+pub(super) use self::managed::advice_for_value;
 use super::fields::Fields;
 use super::header::{self, Kind};
 use crate::automation::{About, Automation};

@@ -1,10 +1,11 @@
 //! Reads a mapping with fixed keys. Reports unknown keys with a suggestion, and missing ones.
 
+use super::automation::advice_for_value;
 use super::field::Field;
 use super::report::{Diagnostics, Path};
 use crate::document::{Key, Node, Position, Value};
 use crate::fault::{Fault, shortened};
-use crate::keys::{Object, TEMPLATE_SPEC};
+use crate::keys::{Object, SERVICE_SPEC, SIDE, TEMPLATE_SPEC};
 
 /// The entries of a mapping that have known keys.
 pub(super) struct Fields<'a> {
@@ -52,15 +53,22 @@ impl Field<'_> {
 
 impl<'a> Fields<'a> {
     fn report_unknown(&mut self, name: &str, entry: Field<'_>) {
-        let advice = self.object.advice(name);
+        let of_value = if self.has_service_values() { advice_for_value(name) } else { None };
+        let advice = of_value.or_else(|| self.object.advice(name).map(str::to_owned));
         let meant = self.object.likely_key(name).filter(|_| advice.is_none());
         self.meant.extend(meant);
         let help = match (advice, meant) {
-            (Some(advice), _) => advice.to_owned(),
+            (Some(advice), _) => advice,
             (None, Some(meant)) => format!("did you mean `{meant}`?"),
             (None, None) => format!("remove it; {}", list_keys(self.object, &self.mapping.path)),
         };
         entry.report_at_key(format!("{} has no key `{}`", self.object.name, shortened(name)), help);
+    }
+
+    /// Whether this is a managed service, or one of its sides.
+    fn has_service_values(&self) -> bool {
+        let has_verbs = ["uses", "commands"].iter().any(|key| self.mapping.node.child_node(key).is_some());
+        std::ptr::eq(self.object, &SIDE) || std::ptr::eq(self.object, &SERVICE_SPEC) && has_verbs
     }
 
     pub(super) fn report_missing(&self, name: &str) {

@@ -1,7 +1,9 @@
 //! Keys of other tools that have no counterpart here, with advice on how to do the same thing.
 
 /// The words, a key that the mapping must have for the advice to apply, and the advice.
-static FOREIGN_KEYS: [(&[&str], &str, &str); 20] = [
+static FOREIGN_KEYS: [(&[&str], &str, &str); 22] = [
+    (&["rpo"], "failover", "write `objectives: {rpo: …}` beside `sides`"),
+    (&["env", "environment", "vars", "params"], "failover", "write the values under `with`"),
     (
         &["success", "idempotent", "probe", "undo", "retry", "timeout", "noEffect"],
         "workdir",

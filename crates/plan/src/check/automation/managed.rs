@@ -8,6 +8,7 @@ mod verbs;
 use std::collections::BTreeSet;
 
 use self::drivers::Driver;
+pub(in crate::check) use self::drivers::advice_for_value;
 pub(super) use self::drivers::driver_canary;
 use self::verbs::Verbs;
 pub(super) use self::verbs::with_variables;
@@ -34,9 +35,11 @@ const FENCE_DELAY_MS: u64 = 3000;
 
 pub(super) fn read(spec: Field<'_>, about: Option<About>) -> Option<Service> {
     let fields = spec.fields(&SERVICE_SPEC)?;
-    for field in DERIVED_KEYS.into_iter().filter_map(|key| fields.get(key)) {
+    for (key, field) in DERIVED_KEYS.into_iter().filter_map(|key| Some((key, fields.get(key)?))) {
         let message = format!("{} is not allowed beside `sides`, because Baton derives it", field.name());
-        field.report_at_key(message, format!("remove {}", field.name()));
+        let is_directory = field.node.text().is_some_and(|text| text.starts_with('/'));
+        let advice = if is_directory { advice_for_value(key) } else { None };
+        field.report_at_key(message, advice.unwrap_or_else(|| format!("remove {}", field.name())));
     }
     let name = about.as_ref().map(|about| about.name.as_str());
     if name.is_some_and(|name| !is_name(&Job::Synchronize.plan(name))) {

@@ -5,6 +5,7 @@ use crate::check::param;
 use crate::check::report::Diagnostics;
 use crate::check::values::read_keyword;
 use crate::document::{self, Node};
+use crate::nearest::is_same;
 use crate::plan::Param;
 
 const DRIVERS: [(&str, &str); 4] = [
@@ -25,10 +26,23 @@ pub(in crate::check::automation) fn driver_canary(name: &str) -> Option<Node> {
     document::parse(source).ok()?.child_node("canary").cloned()
 }
 
+/// Where to write a key that some driver takes as a value.
+pub(in crate::check) fn advice_for_value(key: &str) -> Option<String> {
+    DRIVERS.iter().find_map(|(_, source)| {
+        let params = Driver::parse(source)?.params;
+        let name = params.into_iter().find(|param| is_same(&param.name, key))?.name;
+        Some(format!("write it under `with`: `with: {{{name}: …}}`"))
+    })
+}
+
 impl Driver {
     /// The driver that `uses` names.
     pub(super) fn find(uses: Field<'_>) -> Option<Driver> {
-        let file = document::parse(read_keyword(uses, &DRIVERS)?).ok()?;
+        Driver::parse(read_keyword(uses, &DRIVERS)?)
+    }
+
+    fn parse(source: &str) -> Option<Driver> {
+        let file = document::parse(source).ok()?;
         let params = param::read(Field::top(file.child_node("params")?, &Diagnostics::default()));
         Some(Driver { params, file })
     }

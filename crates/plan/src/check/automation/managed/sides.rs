@@ -9,7 +9,7 @@ use crate::check::field::{Field, all_valid, optional};
 use crate::check::fields::Fields;
 use crate::check::values::{invalid_name, is_name, read_flag, read_integer, read_keyword, read_scalar};
 use crate::fault::shortened;
-use crate::keys::SIDE;
+use crate::keys::{SERVICE_SPEC, SIDE};
 use crate::managed::{COMMITS, COPIES, DISCARD, MAX_ERRORS, ManagedSide, SHARE, SIDES};
 use crate::nearest::suggestion;
 use crate::plan::ParamKind;
@@ -170,12 +170,22 @@ fn values(with: Field<'_>, driver: Option<&Driver>) -> Option<Values> {
 fn value(name: &str, entry: Field<'_>, driver: Option<&Driver>) -> Option<String> {
     let param = driver.and_then(|driver| driver.params.iter().find(|param| param.name == name));
     if let Some(driver) = driver.filter(|_| param.is_none()) {
-        let help = suggestion(name, "its values are", driver.params.iter().map(|param| param.name.as_str()));
+        let help = match name {
+            "host" | "agent" | "region" => "write it in each side, outside of `with`".to_owned(),
+            "failover" | "objectives" | "lease" | "every" | "canary" | "needs" | "beside" => {
+                "write it directly under `spec`".to_owned()
+            }
+            "rpo" => SERVICE_SPEC.advice(name).unwrap_or_default().to_owned(),
+            _ => suggestion(name, "its values are", driver.params.iter().map(|param| param.name.as_str())),
+        };
         entry.report_at_key(format!("the driver has no value `{}`", shortened(name)), help);
+        return None;
     } else if !is_name(name) {
         entry.report_fault_at_key(invalid_name(name));
+        return None;
     } else if GIVEN.contains(&name) || name == "agent" {
         entry.report_at_key(format!("Baton sets `{name}` itself"), "give the value another name");
+        return None;
     }
     let value = match param.map(|param| param.kind) {
         _ if name == "port" => read_integer(entry, 1, u16::MAX.into())?.to_string(),
@@ -185,7 +195,14 @@ fn value(name: &str, entry: Field<'_>, driver: Option<&Driver>) -> Option<String
         _ => read_scalar(entry)?,
     };
     if value.contains("${") {
-        return entry.refuse("a value under `with` cannot have references", "give each side its own `with`");
+        let help = match (driver, name) {
+            (Some(_), "password") => "write `env:NAME` for a variable of the agents, or `file:PATH`",
+            (Some(_), _) => "write the value itself; each side can have its own `with`",
+            (None, _) => {
+                "write the value itself, or read a variable in the command: `secrets: {NAME: env:NAME}`"
+            }
+        };
+        return entry.refuse("a value under `with` cannot have references", help);
     } else if value.len() > MAX_VALUE_BYTES {
         return entry.refuse(
             format!("the value is longer than {MAX_VALUE_BYTES} bytes"),
@@ -199,5 +216,38 @@ fn value(name: &str, entry: Field<'_>, driver: Option<&Driver>) -> Option<String
             param.description.clone().unwrap_or_default(),
         ),
         None => Some(value),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn one_mistake_gets_one_hint_that_keeps_its_intent() {
+        for (in_spec, in_side, hint) in [
+            ("", "port: 5432", "`with: {port: …}`"),
+            ("", "user: admin", "`with: {user: …}`"),
+            ("synchronous: true", "", "`with: {synchronous: …}`"),
+            ("keep_log: 5GB", "", "`with: {keep-log: …}`"),
+            ("data: /srv/shop", "", "`with: {data: …}`"),
+            ("rpo: 20s", "", "`objectives: {rpo: …}`"),
+            ("with: {failover: automatic}", "", "directly under `spec`"),
+            ("with: {password: '${DB_PASSWORD}'}", "", "`env:NAME`"),
+            ("with: {keep_log: 5GB}", "", "did you mean `keep-log`?"),
+        ] {
+            let source = format!(
+                "apiVersion: baton/v1
+kind: Service
+metadata: {{name: shop}}
+spec:
+  uses: postgres
+  {in_spec}
+  sides:
+    - {{region: east, agent: e1, host: 10.0.1.7}}
+    - {{region: west, agent: w1, host: 10.0.2.7, {in_side}}}
+"
+            );
+            let problems = crate::check_automation(&source, crate::builtin()).unwrap_err();
+            assert!(problems.len() == 1 && problems[0].help.contains(hint), "{hint}: {problems:?}");
+        }
     }
 }
