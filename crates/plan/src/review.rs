@@ -14,6 +14,7 @@ mod safety;
 mod secrets;
 mod shape;
 mod shell;
+mod sides;
 mod undo;
 
 use schemars::JsonSchema;

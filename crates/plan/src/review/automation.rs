@@ -2,6 +2,7 @@
 
 use super::codes::LITERAL_WILDCARD;
 use super::data::{finding, review_dataset};
+use super::sides::review_sides;
 use super::{Finding, without_accepted};
 use crate::automation::{Automation, Trigger, When};
 use crate::fault::shortened;
@@ -10,10 +11,13 @@ use crate::matcher::Matcher;
 const MATCHER_HELP: &str =
     r#"to match several values, write `matchers: ['alertname=~"KubePod.*"', 'severity=~"critical|page"']`"#;
 
-/// The findings for a trigger, a drill or a dataset that was read from `source`.
+/// The findings for a trigger, a drill, a dataset or a service that was read from `source`.
 pub fn review_automation(automation: &Automation, source: &str) -> Vec<Finding> {
     let (labels, matchers, help) = match automation {
         Automation::Dataset(dataset) => return review_dataset(dataset, source),
+        Automation::Service(service) => {
+            return service.managed.as_deref().map(|file| review_sides(file, source)).unwrap_or_default();
+        }
         Automation::Trigger(Trigger { when: When::Signal { labels, matchers }, .. }) => {
             (labels, matchers.0.as_slice(), MATCHER_HELP)
         }

@@ -43,6 +43,8 @@ pub(super) const HIDDEN_SECRET: &str = "B108";
 pub(super) const UNSYNCHRONIZED: &str = "B109";
 pub(super) const SLOW_COPY: &str = "B110";
 pub(super) const UNKNOWN_PROMOTION: &str = "B111";
+pub(super) const UNUSABLE_VALUE: &str = "B112";
+pub(super) const PARTLY_SYNCHRONOUS: &str = "B113";
 pub(super) const TIMEOUT: &str = "B201";
 pub(super) const ESTIMATE: &str = "B202";
 pub(super) const OWNER: &str = "B203";
@@ -54,7 +56,7 @@ pub(super) const NEVER_DRAWN: &str = "B304";
 pub(super) const UNSEEN_FAULT: &str = "B305";
 pub(super) const LITERAL_WILDCARD: &str = "B306";
 
-const CODES: [Code; 21] = [
+const CODES: [Code; 23] = [
     code(
         UNFENCED,
         Damage,
@@ -86,6 +88,8 @@ const CODES: [Code; 21] = [
     code(UNSYNCHRONIZED, Damage, "a recovery point objective of 0 without a synchronous copy"),
     code(SLOW_COPY, Damage, "a plan that can lose more than the objective of its data allows"),
     code(UNKNOWN_PROMOTION, Damage, "a plan that does not say which step promotes the copy of a dataset"),
+    code(UNUSABLE_VALUE, Delay, "a side of a service with a host or a password that is unlikely to work"),
+    code(PARTLY_SYNCHRONOUS, Damage, "a service that is synchronous on only some of its sides"),
     code(TIMEOUT, Unclear, "a step without an explicit timeout"),
     code(ESTIMATE, Unclear, "a step without an estimate"),
     code(OWNER, Unclear, "steps without an owner"),
