@@ -79,7 +79,7 @@ views! {
         steps_done, drill, needs_operator, has_question,
     }
     RecoveryView => Recovery { elapsed_ms, since_outage_ms, over, stop }
-    CoverageView => Coverage { steps, executed, stand_ins }
+    CoverageView => Coverage { steps, executed, stand_ins, checks_sides }
     LeaderDrillView => LeaderDrill {
         reason, gap_ms;
         verdict: wire.passed.map_or(Verdict::Inconclusive, |passed| if passed { Verdict::Passed } else { Verdict::Failed }),

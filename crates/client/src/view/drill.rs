@@ -69,6 +69,9 @@ pub struct Coverage {
     pub executed: u32,
     /// The executed steps that did something else than in a real run.
     pub stand_ins: u32,
+    /// It drills the move of a managed service, whose steps are checks themselves.
+    #[serde(skip)]
+    pub checks_sides: bool,
 }
 
 /// Such as "2 of 6 steps executed".
@@ -189,6 +192,7 @@ impl RunView {
         let expect = self.step(EXPECT).filter(|_| self.kind == RunKind::Drill);
         let is_checked = self.objectives.rto_ms.is_some()
             || self.step(STEADY_AFTER).is_some()
+            || self.coverage.is_some_and(|coverage| coverage.checks_sides)
             || expect.is_some()
             || self.canary_step().is_some()
             || self.shuffle.is_some()

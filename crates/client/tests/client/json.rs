@@ -100,3 +100,22 @@ fn a_drill_does_not_pass_unless_its_loss_is_within_the_objective() {
     };
     assert_eq!([Some(5000), Some(5001), None].map(verdict), ["passed", "failed", "inconclusive"]);
 }
+
+#[test]
+fn a_drill_that_has_checked_the_sides_needs_no_objective() {
+    let verdict = |checks_sides, missed_fault| {
+        let mut coverage = baton_client::view::Coverage::default();
+        coverage.checks_sides = checks_sides;
+        let drill = RunView {
+            status: "succeeded".into(),
+            coverage: Some(coverage),
+            missed_fault,
+            ..Default::default()
+        };
+        drill.drill_verdict(|ms| ms.to_string()).0
+    };
+    assert_eq!(verdict(true, None), Verdict::Passed);
+    assert_eq!(verdict(false, None), Verdict::Inconclusive);
+    let idle = (Verdict::Inconclusive, "it executed no step".to_owned());
+    assert_eq!(verdict(true, Some(idle)), Verdict::Inconclusive);
+}

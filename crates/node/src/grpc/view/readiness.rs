@@ -256,7 +256,10 @@ fn days_beyond(wall_ms: i64, now_wall_ms: i64, max_days: u64) -> Option<u64> {
 
 fn age_warnings(state: &State, survey: &Survey, now_wall_ms: i64) -> impl Iterator<Item = Problem> {
     let name = &survey.scenario.plan;
+    let has_empty_drill =
+        state.owner_of_plan(name).is_some() && !super::run::checks_sides(&survey.version.plan);
     let success = match state.readiness.plans.get(name).and_then(|successes| successes.last()) {
+        _ if has_empty_drill => None,
         None => Some("it has never succeeded, not even as a drill".to_owned()),
         Some(_) if !state.is_proven(name) && !state.is_rehearsed(name) => Some(format!(
             "version {} is not proven: only earlier versions of it or of its child plans have succeeded",

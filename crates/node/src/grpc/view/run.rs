@@ -9,6 +9,7 @@ use baton_engine::run::Run;
 use baton_engine::summary::Summary;
 use baton_engine::trace::trace_id;
 use baton_engine::{State, scope};
+use baton_plan::plan::{Plan, Setting};
 use serde_json::json;
 
 use super::{datasets, shared, step};
@@ -88,6 +89,14 @@ fn alarms(run: &Run) -> Vec<String> {
     alarms.take(MAX_ALARMS).map(|record| record.event.text()).collect()
 }
 
+/// Whether a drill of the plan runs verbs of a managed service. Only their templates are named `SERVICE:VERB`, which
+/// stays true when the service is deleted.
+pub(super) fn checks_sides(plan: &Plan) -> bool {
+    plan.steps.iter().any(|step| {
+        step.modes.contains(&Setting::Drill) && step.uses.as_ref().is_some_and(|uses| uses.name.contains(':'))
+    })
+}
+
 fn without_steps(state: &State, run: &Run, now_ms: u64, revision: u64) -> api::RunView {
     let version = state.version_of(run);
     let critical = version.graph.critical_path();
@@ -95,6 +104,7 @@ fn without_steps(state: &State, run: &Run, now_ms: u64, revision: u64) -> api::R
     let first = critical.first().filter(|_| steps.iter().any(|step| step.estimate_ms.is_some()));
     let cancel = run.timeline.iter().rfind(|entry| matches!(entry.event, Event::RunCanceling { .. }));
     let has_succeeded = run.has_succeeded();
+    let drilled = run.drilled_plan(&state.plans).map_or(&version.plan, |(_, plan)| plan);
     api::RunView {
         summary: Some(summary(state, run)),
         failed_commands: state.failed_commands(run),
@@ -116,6 +126,7 @@ fn without_steps(state: &State, run: &Run, now_ms: u64, revision: u64) -> api::R
                 steps: coverage.steps,
                 executed: coverage.executed,
                 stand_ins: coverage.stand_ins,
+                checks_sides: checks_sides(drilled),
             }
         }),
         leader_drill: run
@@ -130,7 +141,7 @@ fn without_steps(state: &State, run: &Run, now_ms: u64, revision: u64) -> api::R
         params: run.frames[0].params.clone(),
         elapsed_ms: run.elapsed_ms(now_ms),
         rto_ms: run.objective_ms(&state.plans).unwrap_or(0),
-        rpo_ms: run.drilled_plan(&state.plans).map_or(&version.plan, |(_, plan)| plan).rpo_ms.unwrap_or(0),
+        rpo_ms: drilled.rpo_ms.unwrap_or(0),
         critical_path: critical.iter().map(|index| steps[*index].name.clone()).collect(),
         takeovers: run.takeovers,
         steps: Vec::new(),
@@ -213,5 +224,29 @@ fn view_event(run: &Run, record: &TimelineEntry, digest: &str, with_record: bool
         fields: fields.collect(),
         digest: digest.into(),
         record: if with_record { written() } else { String::new() },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn of_the_generated_plans_only_the_move_checks_the_sides() {
+        let source = "apiVersion: baton/v1
+kind: Service
+metadata: {name: shop}
+spec:
+  uses: postgres
+  sides: [{region: east, agent: e1, host: 10.0.1.7}, {region: west, agent: w1, host: 10.0.2.7}]
+";
+        let Ok(baton_plan::Automation::Service(service)) =
+            baton_plan::check_automation(source, baton_plan::builtin())
+        else {
+            panic!("the file is a service")
+        };
+        for plan in &service.managed.unwrap().plans {
+            assert_eq!(checks_sides(plan), plan.name == "shop-move", "{}", plan.name);
+        }
     }
 }
