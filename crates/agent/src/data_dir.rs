@@ -94,7 +94,7 @@ impl DataDir {
         let reports = orphans::end_all_unfinished(&self.path)?;
         let incarnation = random_id()?;
         let kept = kept.map(|kept| kept.display().to_string());
-        tracing::info!(%incarnation, why, kept, "starting a new journal; the remaining processes on this host were stopped");
+        tracing::info!(%incarnation, why, kept, "starting a new journal");
         // The exit records that are still on disk may resolve an unknown outcome (R7).
         let facts = reports.into_iter().map(Fact::Finished).collect();
         Ok(journal::create(&self.journal(), &incarnation, &facts)?)
