@@ -28,6 +28,8 @@ pub(in crate::supervisor) struct Environment {
     pub(super) withheld: Vec<String>,
     /// Those of them that its arguments name.
     withheld_in_arguments: Vec<String>,
+    /// With secrets of its own, a failed login is about those.
+    has_secrets: bool,
     /// Variables that are too long for Linux.
     left_out: Vec<String>,
 }
@@ -46,6 +48,7 @@ impl Environment {
         first: bool,
     ) -> io::Result<Environment> {
         let home = attempt.home();
+        let has_secrets = !secrets.variables().is_empty();
         let mut given = assignment.environment.clone();
         let withheld = withheld(assignment, home);
         given.remove(NAMED_SECRETS);
@@ -82,7 +85,7 @@ impl Environment {
         let variables = given.chain(secrets).chain(file).chain(own).collect();
         let is_named = |name: &&String| argv.iter().any(|argument| argument.contains(*name));
         let withheld_in_arguments = withheld.iter().filter(is_named).cloned().collect();
-        Ok(Environment { variables, withheld, withheld_in_arguments, left_out })
+        Ok(Environment { variables, withheld, withheld_in_arguments, has_secrets, left_out })
     }
 
     /// Whether a step gets a secret variable of the agent. An older coordinator does not say which ones a step names. It
@@ -105,7 +108,7 @@ impl Environment {
     /// The withheld variables that may explain a failure with this output.
     fn suspects(&self, output: &str) -> Vec<String> {
         let lowercase = output.to_lowercase();
-        let is_about_login = LOGIN_WORDS.iter().any(|word| lowercase.contains(word));
+        let is_about_login = !self.has_secrets && LOGIN_WORDS.iter().any(|word| lowercase.contains(word));
         let is_suspect = |name: &&String| {
             is_about_login || output.contains(*name) || self.withheld_in_arguments.contains(name)
         };
@@ -128,4 +131,20 @@ fn room_for_variables(argv: &[String], secrets: &Secrets) -> usize {
     let secrets = secrets.variables().iter().map(|(name, value)| name.len() + 1 + value.len());
     let texts = argv.iter().map(String::len).chain(inherited).chain(secrets);
     limits::max_total_len().saturating_sub(texts.map(limits::size_of_text).sum())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_wrong_password_is_not_blamed_on_the_secrets_of_other_steps() {
+        let suspects = |has_secrets, output: &str| {
+            let withheld = vec!["REDIS_PASSWORD".to_owned()];
+            Environment { withheld, has_secrets, ..Environment::default() }.suspects(output).len()
+        };
+        assert_eq!(suspects(true, "password authentication failed"), 0);
+        assert_eq!(suspects(false, "password authentication failed"), 1);
+        assert_eq!(suspects(true, "REDIS_PASSWORD is not set"), 1);
+    }
 }
