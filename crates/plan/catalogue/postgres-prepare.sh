@@ -72,7 +72,12 @@ reaches() {
   done
 }
 
-limits=$(server_limits "$standby") || { object "psql cannot ask the standby; check the value of bin, and the server's log"; exit; }
+limits=$(server_limits "$standby" 2>&1) || {
+  why=$(echo "$limits" | sed 's/.* failed: //' | tr -s '\n\t' '  ')
+  object "psql cannot ask the standby: ${why% }"
+  exit
+}
+limits=$(echo "$limits" | sed -n '/^max_/p')
 check_host
 check_standby
 # In an outage, clients would wait for a dead primary only for the sake of warnings.
