@@ -129,7 +129,9 @@ fn listed(names: &[&str]) -> String {
 }
 
 pub(super) fn finding(subject: &str, problem: &ReadinessProblem, is_warning: bool) -> String {
-    format!("{}  next: {}\n", statement(subject, problem, is_warning), printable(&problem.next))
+    let is_repetition = problem.agent.is_some() && problem.next.starts_with("baton ready ");
+    let first = if is_repetition { "resolve that, and check again: " } else { "" };
+    format!("{}  next: {first}{}\n", statement(subject, problem, is_warning), printable(&problem.next))
 }
 
 /// A finding without the command that continues.
@@ -159,6 +161,13 @@ pub(super) fn loss(loss: &DataLoss) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn checking_again_is_not_offered_as_the_remedy() {
+        let (agent, next) = (Some("w1".to_owned()), "baton ready p".to_owned());
+        let text = finding("", &ReadinessProblem { agent, next, ..Default::default() }, false);
+        assert!(text.ends_with("next: resolve that, and check again: baton ready p\n"), "{text}");
+    }
 
     #[test]
     fn durations_and_losses_are_rounded_up() {
