@@ -1,11 +1,11 @@
 //! Draws the sides of a service, who follows whom, the lease and the canaries.
 
 use baton_client::view::{Service, ServiceLease, ServiceSide};
-use baton_report::services::{Duty, describe_side};
+use baton_report::services::{Duty, describe_side, may_be_down};
 use maud::{Markup, html};
 
 use crate::badge::{Badge, duty_badge};
-use crate::format::{data_loss, duration};
+use crate::format::data_loss;
 use crate::pages::layout::Card;
 use crate::rendered_page::Part;
 use crate::text::prose;
@@ -24,7 +24,8 @@ pub(super) fn render(service: &Service) -> Part {
             },
             _ => div class="peers" { @for region in regions { (render_side(service, region)) } },
         }
-        @if service.canary.is_empty() { p { small { "No canary reports what clients see." } } }
+        // During a failover, even a service with a canary can be without results.
+        @if service.canary.is_empty() && !may_be_down(service) { p { small { "No canary reports what clients see." } } }
     })
 }
 
@@ -32,7 +33,7 @@ pub(super) fn render(service: &Service) -> Part {
 fn render_link(side: &ServiceSide) -> Markup {
     html! {
         p.arrow.broken[!side.follows] {
-            @if side.follows { "follows" } @else if side.open.is_some() { "does not follow" } @else { "stands by" }
+            @if side.follows { "replicates to" } @else if side.open.is_some() { "no replication" } @else { "standby" }
         }
     }
 }
@@ -77,9 +78,30 @@ fn render_lease(lease: &ServiceLease, region: &str) -> Markup {
     html! {
         @if lease.holder.as_deref() == Some(region) {
             dt { "Lease" }
-            dd { @match lease.lasts_ms { Some(ms) => { "renewed for " (duration(ms)) " at a time" }, None => "cannot run out" } }
+            dd { (lease.summary) }
         }
         dt { "Keeper" }
         dd { @match lease.keepers.get(region).map(String::as_str) { Some("open") => "lets clients in", Some("closed") => "refuses clients", _ => "is not heard" } }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lease_that_has_run_out_is_not_shown_as_renewed() {
+        let mut lease = ServiceLease::default();
+        (lease.holder, lease.lasts_ms) = (Some("east".into()), Some(5000));
+        lease.summary = "has run out in east".into();
+        let text = render_lease(&lease, "east").into_string();
+        assert!(text.contains("has run out") && !text.contains("at a time"), "{text}");
+    }
+
+    #[test]
+    fn the_arrow_reads_from_the_primary_to_the_copy() {
+        let mut side = ServiceSide::default();
+        (side.follows, side.open) = (true, Some(true));
+        assert!(render_link(&side).into_string().contains("replicates to"));
     }
 }
