@@ -122,9 +122,12 @@ impl Card<'_> {
 
     fn render_move_form(&self, region: &str, forms: &FormOptions) -> Markup {
         let planned = self.planned().len();
+        let moves = self.list.moves.iter().filter(|one| one.status() == MoveStatus::Planned);
+        let losses = Vec::from_iter(moves.flat_map(|one| &one.loss).map(|loss| loss.ms));
         let effect = format!(
-            "Takes {} out of {region}, each after the services that it needs.",
-            format::count(planned, "service")
+            "Takes {} out of {region}, each after the services that it needs.{}",
+            format::count(planned, "service"),
+            describe_worst_loss(&losses)
         );
         let offer = Offer { is_preselected: true, ..Offer::new("move", "Move the services", &effect) };
         let form = Form {
@@ -133,6 +136,16 @@ impl Card<'_> {
             ..Form::new(format!("move-{region}"), "/", vec![offer])
         };
         html! { @if planned > 0 && forms.rights.has_role("operator", None) { (form.render(forms)) } }
+    }
+}
+
+/// A sentence to append. It is empty for services without data.
+fn describe_worst_loss(losses: &[Option<u64>]) -> String {
+    match losses.iter().copied().max_by_key(|ms| ms.unwrap_or(u64::MAX)) {
+        None => String::new(),
+        Some(None) => " It is unknown how many writes that loses.".to_owned(),
+        Some(Some(0)) => " That loses no writes.".to_owned(),
+        Some(ms) => format!(" That loses up to {} of writes.", format::data_loss(ms)),
     }
 }
 
@@ -200,4 +213,16 @@ fn badge(status: MoveStatus, prefix: &str) -> Badge {
         _ => ("rest", "wait", "not begun"),
     };
     Badge::new(class, glyph, format!("{prefix}{word}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_offer_names_the_worst_loss() {
+        assert_eq!(describe_worst_loss(&[]), "");
+        assert!(describe_worst_loss(&[Some(0), Some(2500)]).contains("up to 2.5"));
+        assert!(describe_worst_loss(&[None, Some(2500)]).contains("unknown"));
+    }
 }
