@@ -2,6 +2,7 @@
 
 mod moves;
 
+use baton_client::view::ServiceSide;
 use clap::{Subcommand, ValueEnum};
 
 use super::automation::{self, NameArgs, RegisterArgs, ShowArgs};
@@ -110,7 +111,14 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
             let (client, origin) = (change.connection.client()?, change.request.origin()?);
             let result = client.pause_service(&name, &reason.unwrap_or_default(), &origin).await?;
             let text = format!("is paused, and does not fail over until `baton service resume {name}`");
-            output::print(&Changed::of(result, text), change.output)
+            let exit = output::print(&Changed::of(result, text), change.output)?;
+            // The pause has succeeded, even if this read fails.
+            if let Ok(details) = client.get_service(&name, false).await
+                && let Some(warning) = pause_warning(&name, &details.service.sides)
+            {
+                stderr::notice(&warning, change.output.format);
+            }
+            Ok(exit)
         }
         Command::Resume(PauseArgs { name, reason, change }) => {
             let (client, origin) = (change.connection.client()?, change.request.origin()?);
@@ -126,6 +134,13 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
         Command::Set(arguments) => set(arguments).await,
         Command::Delete(arguments) => automation::change(KIND, "delete", arguments).await,
     }
+}
+
+fn pause_warning(name: &str, sides: &[ServiceSide]) -> Option<String> {
+    let region = &sides.iter().find(|side| side.primary && side.open == Some(false))?.region;
+    Some(format!(
+        "warning: the primary in {region} refuses clients, and Baton does not open it until `baton service resume {name}`"
+    ))
 }
 
 async fn set(SetArgs { name, region, state, reason, change }: SetArgs) -> Result<Exit, Failure> {
@@ -146,4 +161,23 @@ async fn set(SetArgs { name, region, state, reason, change }: SetArgs) -> Result
         stderr::notice(&warning, change.output.format);
     }
     Ok(exit)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pause_warns_only_of_a_closed_primary() {
+        for (primary, open, warns) in [
+            (true, Some(false), true),
+            (true, Some(true), false),
+            (true, None, false),
+            (false, Some(false), false),
+        ] {
+            let mut side = ServiceSide::default();
+            (side.primary, side.open) = (primary, open);
+            assert_eq!(pause_warning("shop", &[side]).is_some(), warns);
+        }
+    }
 }
