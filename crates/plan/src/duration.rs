@@ -1,4 +1,4 @@
-//! Durations in the format of Go: `500ms`, `90s`, `15m`, `1h30m`.
+//! Durations in the format of Go: `500ms`, `90s`, `15m`, `1h30m`. Text for people has [`describe`].
 
 use crate::fault::{Fault, shortened};
 
@@ -35,7 +35,7 @@ fn sum_parts(mut rest: &str) -> Option<u64> {
     Some(total_ms)
 }
 
-/// Formats milliseconds as a duration: `1h30m`, `20s`, `500ms`.
+/// Formats milliseconds for a file or a flag: `1h30m`, `20s`, `500ms`.
 pub fn format(ms: u64) -> String {
     let mut text = String::new();
     let mut rest = ms;
@@ -48,6 +48,24 @@ pub fn format(ms: u64) -> String {
     if text.is_empty() { "0s".to_owned() } else { text }
 }
 
+/// Describes milliseconds for people: `300 ms`, `6.9 s`, `30 s`, `1 min 5 s`, `2 h 5 min`.
+///
+/// It rounds up, so that a bound of a loss stays one.
+pub fn describe(ms: u64) -> String {
+    let (tenths, seconds) = (ms.div_ceil(100), ms.div_ceil(1000));
+    let (count, unit, smaller) = match (tenths / 10, tenths % 10) {
+        _ if (1..1000).contains(&ms) => return format!("{ms} ms"),
+        (whole @ 0..60, 0) => return format!("{whole} s"),
+        (whole @ 0..60, tenth) => return format!("{whole}.{tenth} s"),
+        _ if seconds < 3600 => (seconds, "min", "s"),
+        _ => (seconds.div_ceil(60), "h", "min"),
+    };
+    match (count / 60, count % 60) {
+        (whole, 0) => format!("{whole} {unit}"),
+        (whole, rest) => format!("{whole} {unit} {rest} {smaller}"),
+    }
+}
+
 #[doc(hidden)]
 #[deprecated(note = "use `format`")]
 pub fn written(ms: u64) -> String {
@@ -56,7 +74,7 @@ pub fn written(ms: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{format, parse};
+    use super::{describe, format, parse};
 
     #[test]
     fn durations() {
@@ -72,5 +90,13 @@ mod tests {
         for text in ["0s", "500ms", "1s500ms", "1h30m", "26h", "1m"] {
             assert_eq!(parse(text).map(format).as_deref(), Ok(text));
         }
+    }
+
+    #[test]
+    fn a_description_is_never_rounded_down() {
+        assert_eq!([0, 1, 999, 1000, 6801].map(describe), ["0 s", "1 ms", "999 ms", "1 s", "6.9 s"]);
+        assert_eq!([59_900, 59_901, 64_001].map(describe), ["59.9 s", "1 min", "1 min 5 s"]);
+        assert_eq!([3_599_001, 3_600_001, 90_000_000].map(describe), ["1 h", "1 h 1 min", "25 h"]);
+        assert_eq!(describe(u64::MAX), "5124095576030 h 26 min");
     }
 }
