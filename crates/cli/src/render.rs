@@ -33,7 +33,7 @@ pub(crate) use advice::advice;
 pub(crate) use answers::{CapacitySet, DecidedRuns, RegionSettled};
 pub(crate) use applied::AppliedFiles;
 pub(crate) use baton_report::footprint;
-pub(crate) use baton_report::format::{format_promotion, or_dash, percent, percentiles, printable, span};
+pub(crate) use baton_report::format::{format_promotion, or_dash, percent, percentiles, printable};
 pub(crate) use changed::Changed;
 pub(crate) use cluster::{AgentChange, AgentChanged, AgentList, NamedStatus};
 pub(crate) use columns::{Cell, Table, join_or_dash};

@@ -16,9 +16,9 @@ const twoDigits = (number) => String(number).padStart(2, "0");
 /** @type {(ms: number) => string} */
 function formatDuration(ms) {
   const seconds = Math.max(0, Math.floor(ms / 1000));
-  if (seconds < 60) return `${seconds}s`;
-  const [count, unit, smaller] = seconds < 3600 ? [seconds, "m", "s"] : [Math.floor(seconds / 60), "h", "m"];
-  return `${Math.floor(count / 60)}${unit}${count % 60 ? twoDigits(count % 60) + smaller : ""}`;
+  if (seconds < 60) return `${seconds} s`;
+  const [count, unit, smaller] = seconds < 3600 ? [seconds, "min", "s"] : [Math.floor(seconds / 60), "h", "min"];
+  return `${Math.floor(count / 60)} ${unit}${count % 60 ? ` ${count % 60} ${smaller}` : ""}`;
 }
 
 /** Advances the clocks, the bars of running steps, and the line that marks the present. */

@@ -1,31 +1,10 @@
 //! Numbers and lists as text.
 
-/// A duration with its units, so that nobody takes it for a time of day: `350ms`, `4.2s`, `6m42s`, `15m`, `1h05m`.
-pub(crate) fn duration(ms: u64) -> String {
-    let seconds = ms / 1000;
-    let (whole, unit, rest, smaller) = match ms {
-        1..1000 => return format!("{ms}ms"),
-        _ if seconds < 60 => return format!("{}s", (ms / 100) as f64 / 10.0),
-        _ if seconds < 3600 => (seconds / 60, 'm', seconds % 60, 's'),
-        _ => (seconds / 3600, 'h', seconds / 60 % 60, 'm'),
-    };
-    if rest == 0 { format!("{whole}{unit}") } else { format!("{whole}{unit}{rest:02}{smaller}") }
-}
+use baton_plan::duration::describe;
 
-/// Like [`duration`], with a dash for a missing value.
+/// Like [`describe`], with a dash for a missing value.
 pub(crate) fn optional_duration(ms: Option<u64>) -> String {
-    ms.map_or("–".to_owned(), duration)
-}
-
-/// How far a copy of data is behind. It is rounded up, so a loss never looks smaller than it is.
-pub(crate) fn lag(ms: u64) -> String {
-    let unit_ms = match ms {
-        0..1000 => 1,
-        1000..60_000 => 100,
-        60_000..3_600_000 => 1000,
-        _ => 60_000,
-    };
-    duration(ms.div_ceil(unit_ms).saturating_mul(unit_ms))
+    ms.map_or("–".to_owned(), describe)
 }
 
 /// What the promotion of a copy would lose.
@@ -33,13 +12,13 @@ pub(crate) fn data_loss(ms: Option<u64>) -> String {
     match ms {
         None => "unknown".to_owned(),
         Some(0) => "nothing".to_owned(),
-        Some(ms) => lag(ms),
+        Some(ms) => describe(ms),
     }
 }
 
 /// The median and the 90th percentile of a duration.
 pub(crate) fn duration_range(p50_ms: u64, p90_ms: u64) -> String {
-    format!("Median {}, 90\u{a0}% within {}", duration(p50_ms), duration(p90_ms))
+    format!("Median {}, 90\u{a0}% within {}", describe(p50_ms), describe(p90_ms))
 }
 
 /// A number with its noun: `1 step`, `2 steps`.
@@ -86,17 +65,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_duration_has_units() {
-        assert_eq!(
-            [0, 35, 5000, 59_999, 402_000, 900_000, 3_900_000].map(duration),
-            ["0s", "35ms", "5s", "59.9s", "6m42s", "15m", "1h05m"]
-        );
-    }
-
-    #[test]
     fn a_small_loss_does_not_look_like_none() {
         let losses = [None, Some(0), Some(1), Some(400), Some(5001), Some(93_001)].map(data_loss);
-        assert_eq!(losses, ["unknown", "nothing", "1ms", "400ms", "5.1s", "1m34s"]);
+        assert_eq!(losses, ["unknown", "nothing", "1 ms", "400 ms", "5.1 s", "1 min 34 s"]);
     }
 
     #[test]

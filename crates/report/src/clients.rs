@@ -1,21 +1,20 @@
 //! Sentences about what clients have seen.
 
 use baton_client::view::{Availability, Outage, Receipt};
+use baton_plan::duration::describe;
 
-use crate::format::span;
-
-/// Such as "clients in north had no write for 7.2s; 0 of 412 writes of the canary are missing; at most 2.0s were announced".
+/// Such as "clients in north had no write for 7.2 s; 0 of 412 writes of the canary are missing; at most 2 s were announced".
 pub fn format_receipt(outage: &Outage) -> String {
     let counted = outage.receipts.iter().filter_map(|receipt| Some((receipt.missing?, receipt.acknowledged)));
     let writes = counted.reduce(|(missing, all), more| (missing + more.0, all + more.1));
     let what = if writes.is_some() { "write" } else { "answer" };
     let gap = |Receipt { from, gap_ms, .. }: &Receipt| match gap_ms {
-        Some(ms) => format!("clients in {from} had no {what} for {}", span(*ms)),
+        Some(ms) => format!("clients in {from} had no {what} for {}", describe(*ms)),
         None => format!("clients in {from} still failed at its end"),
     };
     let mut parts = Vec::from_iter(outage.receipts.iter().map(gap));
     if outage.receipts.iter().all(|receipt| receipt.gap_ms.is_none()) {
-        let length = span(outage.lasted_ms);
+        let length = describe(outage.lasted_ms);
         parts.insert(
             0,
             match outage.ended_at {
@@ -27,7 +26,7 @@ pub fn format_receipt(outage: &Outage) -> String {
     parts.extend(writes.map(|(missing, all)| format!("{missing} of {all} writes of the canary are missing")));
     parts.extend(outage.has_promoted.then(|| match outage.announced_loss_ms {
         Some(0) => "Baton announced that nothing is lost".to_owned(),
-        Some(ms) => format!("at most {} were announced", span(ms)),
+        Some(ms) => format!("at most {} were announced", describe(ms)),
         None => "an unknown loss was announced".to_owned(),
     }));
     parts.join("; ")

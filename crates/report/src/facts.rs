@@ -1,8 +1,9 @@
 //! What a report says, in every format.
 
 use baton_client::view::{Forecast, Message, Time};
+use baton_plan::duration::describe;
 
-use crate::format::{format_promotion, or_dash, percentiles, span};
+use crate::format::{format_promotion, or_dash, percentiles};
 use crate::{DataLoss, Line, Report, ReportEvent, footprint, format_receipt};
 
 /// The names of the facts and their values, in the order people read them.
@@ -17,7 +18,7 @@ pub(super) fn facts(report: &Report) -> Vec<(&'static str, String)> {
         ("recovery took", objective(report)),
     ];
     if let Some(since_outage_ms) = report.since_outage_ms.filter(|_| report.recovered) {
-        facts.push(("since the outage began", span(since_outage_ms)));
+        facts.push(("since the outage began", describe(since_outage_ms)));
     }
     let outages = report.context.outages.iter();
     facts.extend(outages.map(|outage| ("outage", format!("{}: {}", outage.service, format_receipt(outage)))));
@@ -31,7 +32,7 @@ pub(super) fn facts(report: &Report) -> Vec<(&'static str, String)> {
         };
         facts.push(("forecast at the start", percentiles(p50_ms, p90_ms) + kept));
     } else if let Some(predicted_ms) = report.predicted_ms {
-        facts.push(("estimated", span(predicted_ms)));
+        facts.push(("estimated", describe(predicted_ms)));
     }
     if report.takeovers > 0 {
         facts.push(("changes of leader", report.takeovers.to_string()));
@@ -41,24 +42,24 @@ pub(super) fn facts(report: &Report) -> Vec<(&'static str, String)> {
 
 /// The recovery time, compared with the objective.
 fn objective(report: &Report) -> String {
-    let took = span(report.recovery_ms);
+    let took = describe(report.recovery_ms);
     let took = if report.recovered { took } else { format!("not complete after {took}") };
     match (report.objective_ms, report.objective_met) {
-        (Some(most_ms), Some(true)) => format!("{took}, within the objective of {}", span(most_ms)),
-        (Some(most_ms), None) => format!("{took}; the objective is {}", span(most_ms)),
-        (Some(most_ms), _) => format!("{took}, and the objective of {} was missed", span(most_ms)),
+        (Some(most_ms), Some(true)) => format!("{took}, within the objective of {}", describe(most_ms)),
+        (Some(most_ms), None) => format!("{took}; the objective is {}", describe(most_ms)),
+        (Some(most_ms), _) => format!("{took}, and the objective of {} was missed", describe(most_ms)),
         _ => format!("{took}; the plan has no objective"),
     }
 }
 
 fn data_loss(DataLoss { objective_ms, measured_ms, accepted_by, .. }: &DataLoss) -> String {
-    let objective = span(*objective_ms);
+    let objective = describe(*objective_ms);
     let loss = match *measured_ms {
         None => format!("not measured; the objective is {objective}"),
         Some(ms) if ms <= *objective_ms => {
-            format!("measured {}, within the objective of {objective}", span(ms))
+            format!("measured {}, within the objective of {objective}", describe(ms))
         }
-        Some(ms) => format!("measured {}, above the objective of {objective}", span(ms)),
+        Some(ms) => format!("measured {}, above the objective of {objective}", describe(ms)),
     };
     if accepted_by.is_empty() { loss } else { format!("{loss}; accepted by {}", accepted_by.join(", ")) }
 }
@@ -66,7 +67,7 @@ fn data_loss(DataLoss { objective_ms, measured_ms, accepted_by, .. }: &DataLoss)
 fn render_event(event: &ReportEvent) -> String {
     let reason = event.reason.as_ref().filter(|reason| !event.text.contains(*reason));
     let reason = reason.map(|reason| format!(" ({reason})")).unwrap_or_default();
-    format!("after {}: {}{reason}", span(event.after_ms), event.text)
+    format!("after {}: {}{reason}", describe(event.after_ms), event.text)
 }
 
 /// The steps that have a footprint, each with its cells.
@@ -83,7 +84,7 @@ pub(super) fn event_lists(report: &Report) -> Vec<(&'static str, Vec<String>)> {
     let message = |Message { at, text, .. }: &Message| {
         let ms = at.as_ms() - report.started_at.map_or(0, Time::as_ms);
         let when = if ms < 0 { "before" } else { "after" };
-        format!("{at}, {} {when} the start: {text}", span(ms.unsigned_abs()))
+        format!("{at}, {} {when} the start: {text}", describe(ms.unsigned_abs()))
     };
     lists.extend(
         [("Alerts", &report.context.alerts), ("Pages", &report.context.pages)]

@@ -1,20 +1,19 @@
 //! What attempts used and waited for, next to their limits.
 
 use baton_client::view::Footprint;
-
-use crate::format::span;
+use baton_plan::duration::describe;
 
 /// The headings of [`cells`].
 pub const HEADINGS: [&str; 6] = ["TIME", "CPU", "MEMORY", "READ", "WRITTEN", "WAITED FOR"];
 
 /// The footprint of an attempt that took this long.
 pub fn cells(footprint: &Footprint, elapsed_ms: u64) -> [String; 6] {
-    let timeout = footprint.timeout_ms.map(|ms| format!(" of {}", baton_plan::duration::format(ms)));
+    let timeout = footprint.timeout_ms.map(|ms| format!(" of {}", describe(ms)));
     let cpus = footprint.cpus.map(|cpus| format!(" on {cpus} CPU{}", if cpus == 1 { "" } else { "s" }));
     let memory = footprint.memory_limit_bytes.map(|bytes| format!(" of {}", format_size(bytes)));
     [
-        span(elapsed_ms) + &timeout.unwrap_or_default(),
-        span(footprint.cpu_ms) + &cpus.unwrap_or_default(),
+        describe(elapsed_ms) + &timeout.unwrap_or_default(),
+        describe(footprint.cpu_ms) + &cpus.unwrap_or_default(),
         format_size(footprint.peak_memory_bytes) + &memory.unwrap_or_default(),
         format_size(footprint.read_bytes),
         format_size(footprint.written_bytes),
@@ -25,8 +24,9 @@ pub fn cells(footprint: &Footprint, elapsed_ms: u64) -> [String; 6] {
 fn format_waits(footprint: &Footprint) -> String {
     let Footprint { cpu_wait_ms, memory_wait_ms, disk_wait_ms, .. } = *footprint;
     let waits = [("CPU", cpu_wait_ms), ("memory", memory_wait_ms), ("disk", disk_wait_ms)];
-    let waits =
-        waits.into_iter().filter_map(|(name, ms)| Some(format!("{name} {}", span(ms.filter(|ms| *ms > 0)?))));
+    let waits = waits
+        .into_iter()
+        .filter_map(|(name, ms)| Some(format!("{name} {}", describe(ms.filter(|ms| *ms > 0)?))));
     match waits.collect::<Vec<_>>().join(", ") {
         _ if cpu_wait_ms.is_none() => "not measured".to_owned(),
         waits if waits.is_empty() => "nothing".to_owned(),
@@ -66,7 +66,14 @@ mod tests {
         };
         assert_eq!(
             cells(&footprint, 9500),
-            ["9.5s of 5m", "1.2s on 2 CPUs", "48 MiB of 2.0 GiB", "0 B", "1.5 GiB", "CPU 30ms, disk 8.0s"]
+            [
+                "9.5 s of 5 min",
+                "1.2 s on 2 CPUs",
+                "48 MiB of 2.0 GiB",
+                "0 B",
+                "1.5 GiB",
+                "CPU 30 ms, disk 8 s"
+            ]
         );
         assert_eq!(cells(&Footprint::default(), 5)[5], "not measured");
     }

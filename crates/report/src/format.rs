@@ -4,18 +4,7 @@ use std::fmt::Display;
 
 use baton_client::is_terminal_control;
 use baton_client::view::Promotion;
-use baton_plan::duration::format;
-
-/// Milliseconds at the precision that matters: `350ms`, `4.2s`, `1m03s`, `2h05m`.
-pub fn span(ms: u64) -> String {
-    let seconds = ms / 1000;
-    match ms {
-        0..1000 => format!("{ms}ms"),
-        1000..60_000 => format!("{seconds}.{}s", ms % 1000 / 100),
-        60_000..3_600_000 => format!("{}m{:02}s", seconds / 60, seconds % 60),
-        _ => format!("{}h{:02}m", seconds / 3600, seconds % 3600 / 60),
-    }
-}
+use baton_plan::duration::describe;
 
 /// A share between 0 and 1, as in `75 %`.
 pub fn percent(share: f64) -> String {
@@ -29,7 +18,7 @@ pub fn or_dash(value: Option<impl Display>) -> String {
 
 /// The median and the 90th percentile of a duration.
 pub fn percentiles(p50_ms: u64, p90_ms: u64) -> String {
-    format!("median {}, 90 % within {}", span(p50_ms), span(p90_ms))
+    format!("median {}, 90 % within {}", describe(p50_ms), describe(p90_ms))
 }
 
 /// Where a run has moved a dataset, and what it lost.
@@ -38,17 +27,17 @@ pub fn format_promotion(promotion: &Promotion) -> String {
     let loss = match *loss_ms {
         None => "the loss is unknown".to_owned(),
         Some(0) => "lost nothing".to_owned(),
-        Some(ms) => format!("lost up to {}", span(ms)),
+        Some(ms) => format!("lost up to {}", describe(ms)),
     };
     let verdict = |ms: Option<u64>| match ms.zip(*objective_ms) {
         Some((ms, most_ms)) => {
-            format!(" (objective {}: {})", format(most_ms), if ms <= most_ms { "kept" } else { "missed" })
+            format!(" (objective {}: {})", describe(most_ms), if ms <= most_ms { "kept" } else { "missed" })
         }
         None => String::new(),
     };
     let more = match *loss_if_writing_ms {
         Some(ms) if Some(ms) > *loss_ms => {
-            format!("; if {from} kept writing until its fence, up to {}{}", span(ms), verdict(Some(ms)))
+            format!("; if {from} kept writing until its fence, up to {}{}", describe(ms), verdict(Some(ms)))
         }
         None if loss_ms.is_some() => format!("; more if {from} kept writing, because no fence was confirmed"),
         _ => String::new(),
@@ -70,15 +59,4 @@ pub fn sanitize(text: &str) -> String {
 /// Whether a text with several lines may contain the character.
 pub fn is_shown(letter: char) -> bool {
     matches!(letter, '\n' | '\t') || !is_terminal_control(letter)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::span;
-
-    #[test]
-    fn precision_follows_length() {
-        let spans = [0, 999, 1000, 59_999, 60_000, 3_599_999, 3_600_000, 90_000_000].map(span);
-        assert_eq!(spans, ["0ms", "999ms", "1.0s", "59.9s", "1m00s", "59m59s", "1h00m", "25h00m"]);
-    }
 }

@@ -2,10 +2,11 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use baton_plan::duration::describe;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use crate::facts::{event_lists, facts, footprints, questions};
-use crate::format::{or_dash, span};
+use crate::format::or_dash;
 use crate::{Line, Report, plot};
 
 const STYLE: &str = "
@@ -100,8 +101,8 @@ fn step_table(report: &Report) -> Markup {
                 tr {
                     td { (step) }
                     td { (status) }
-                    td { (span(*took_ms)) }
-                    td { (or_dash(estimate_ms.map(span))) }
+                    td { (describe(*took_ms)) }
+                    td { (or_dash(estimate_ms.map(describe))) }
                     td.time { span.decides[report.critical_path.contains(step)] style=(place) {} }
                 }
             }

@@ -2,8 +2,10 @@
 
 use std::fmt::Write as _;
 
+use baton_plan::duration::describe;
+
 use crate::facts::{event_lists, facts, footprints, questions};
-use crate::format::{or_dash, span};
+use crate::format::or_dash;
 use crate::{Line, Report, plot};
 
 /// Renders the report.
@@ -21,8 +23,8 @@ pub fn text(report: &Report) -> String {
     let _ = write!(page, "\n## Critical path\n\n{}\n", path.join(" → "));
     page += "\n## Steps\n\n| step | status | began after | took | estimate | attempts | where |\n|---|---|---|---|---|---|---|\n";
     for Line { step, status, began_ms, took_ms, estimate_ms, attempts, region, .. } in &report.steps {
-        let (step, began, took) = (escape_markdown(step), span(*began_ms), span(*took_ms));
-        let (estimate, region) = (or_dash(estimate_ms.map(span)), or_dash(region.as_ref()));
+        let (step, began, took) = (escape_markdown(step), describe(*began_ms), describe(*took_ms));
+        let (estimate, region) = (or_dash(estimate_ms.map(describe)), or_dash(region.as_ref()));
         let _ =
             writeln!(page, "| {step} | {status} | {began} | {took} | {estimate} | {attempts} | {region} |");
     }

@@ -3,9 +3,10 @@
 use std::fmt::Write as _;
 
 use baton_client::view::{CanaryLane, StepKind, Successes};
+use baton_plan::duration::describe;
 use maud::{Markup, html};
 
-use crate::format::{printable, span};
+use crate::format::printable;
 use crate::{Line, Report};
 
 const COLUMNS: u64 = 60;
@@ -60,7 +61,7 @@ pub fn text(report: &Report) -> String {
     let label = |row: &Row| String::from_iter(printable(&row.label).chars().take(MAX_LABEL_CHARS));
     let width = rows.iter().map(|row| label(row).chars().count()).max().unwrap_or(0);
     let column = |ms: u64| ((ms * COLUMNS + whole_ms / 2) / whole_ms).min(COLUMNS) as usize;
-    let mut text = format!("{:width$}  0s{:>rest$}\n", "", span(whole_ms), rest = COLUMNS as usize - 2);
+    let mut text = format!("{:width$}  0 s{:>rest$}\n", "", describe(whole_ms), rest = COLUMNS as usize - 3);
     for row in &rows {
         let mut cells = [' '; COLUMNS as usize];
         for (from_ms, until_ms, (_, sign)) in &row.bars {
@@ -79,14 +80,14 @@ pub(crate) fn markup(report: &Report) -> Markup {
     html! {
         h2 { "Requests" }
         table.plot {
-            tr { th {} th { "0s" span.end { (span(whole_ms)) } } }
+            tr { th {} th { "0 s" span.end { (describe(whole_ms)) } } }
             @for Row { label, bars } in rows {
                 tr {
                     td { (label) }
                     td.time {
                         @for (from_ms, until_ms, (class, _)) in bars {
                             @let place = format!("left:{};width:{}", percent(from_ms), percent(until_ms.saturating_sub(from_ms)));
-                            span class=(class) style=(place) title=(format!("{class} from {} to {}", span(from_ms), span(until_ms))) {}
+                            span class=(class) style=(place) title=(format!("{class} from {} to {}", describe(from_ms), describe(until_ms))) {}
                         }
                     }
                 }

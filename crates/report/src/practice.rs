@@ -4,12 +4,12 @@
 use baton_client::view::{
     Direction, Outcome, RunStatus, RunView, StepKind, StepStatus, StepView, Time, Verdict,
 };
+use baton_plan::duration::describe;
 use baton_plan::plan::Plan;
 use serde::Serialize;
 
 use super::loss_ms;
 use super::trend::growth;
-use crate::format::span;
 
 const DAY_MS: f64 = 86_400_000.0;
 
@@ -92,7 +92,7 @@ impl Practice {
         let counted = counted.filter(|run| {
             run.coverage.is_none_or(|coverage| coverage.stand_ins == 0) && !leaves_steps_out(plan, run)
                 || !is_success(run)
-                || run.drill_verdict(span).0 == Verdict::Failed
+                || run.drill_verdict(describe).0 == Verdict::Failed
         });
         let succeeded: Vec<_> = counted.clone().filter(|run| is_success(run)).collect();
         let mut took: Vec<_> = succeeded.iter().map(|run| run.recovery.elapsed_ms).collect();
@@ -166,7 +166,7 @@ impl Practice {
         match self.worst_loss_ms {
             _ if self.unknown_losses > 0 => Some("unknown".to_owned()),
             Some(0) => Some("nothing".to_owned()),
-            Some(ms) => Some(span(ms)),
+            Some(ms) => Some(describe(ms)),
             None => self.rpo_ms.map(|_| "not measured".to_owned()),
         }
     }
@@ -212,7 +212,8 @@ fn keeps_rpo(plan: &Plan, run: &RunView) -> bool {
 /// Whether the run, a step, or the last attempt of a step before its undo has failed.
 fn has_failed(run: &RunView) -> bool {
     // The checks of a registered drill are not among these steps.
-    let has_check_failed = run.drill && !run.has_succeeded() && run.drill_verdict(span).0 == Verdict::Failed;
+    let has_check_failed =
+        run.drill && !run.has_succeeded() && run.drill_verdict(describe).0 == Verdict::Failed;
     run.status() == RunStatus::Failed || has_check_failed || run.steps.iter().any(has_step_failed)
 }
 
@@ -383,8 +384,8 @@ mod tests {
             assert_eq!(practice.worst_loss_if_writing_ms, practice.worst_loss_ms.map(|ms| ms + 9000));
             (practice.latest_met, practice.worst_loss().unwrap())
         };
-        assert_eq!(judge(&[Some(0), Some(5000)]), (true, span(5000)));
-        assert_eq!(judge(&[Some(0), Some(6000)]), (false, span(6000)));
+        assert_eq!(judge(&[Some(0), Some(5000)]), (true, describe(5000)));
+        assert_eq!(judge(&[Some(0), Some(6000)]), (false, describe(6000)));
         assert_eq!(judge(&[Some(0), None]), (false, "unknown".into()));
         assert_eq!(judge(&[]), (true, "not measured".into()));
     }

@@ -1,9 +1,10 @@
 //! The page that tells others which recovery objectives there are, and whether they are met. It names no steps and no people.
 
 use baton_client::view::{Service, Time};
+use baton_plan::duration::describe;
 use maud::html;
 
-use crate::format::{or_dash, span};
+use crate::format::or_dash;
 use crate::html::{document, headings};
 use crate::{Practice, format_availability};
 
@@ -32,7 +33,7 @@ pub fn status_page_with<'a>(
                 tr {
                     th scope="row" { (name) }
                     @for ms in [practice.objective_ms, practice.median_ms, practice.worst_ms, practice.rpo_ms] {
-                        td { (or_dash(ms.map(span))) }
+                        td { (or_dash(ms.map(describe))) }
                     }
                     td { (or_dash(practice.worst_loss())) }
                     td.day { (day(practice.last_run.max(practice.last_drill.filter(|_| practice.runs > 0)))) }
@@ -49,7 +50,7 @@ pub fn status_page_with<'a>(
                     tr {
                         th scope="row" { (service.name) }
                         td { (format_availability(availability)) }
-                        td { (span(availability.down_ms)) }
+                        td { (describe(availability.down_ms)) }
                         td.day { (day(Some(availability.since))) }
                         td { (if service.canary.is_empty() { "Baton's own checks" } else { "a client's requests" }) }
                     }

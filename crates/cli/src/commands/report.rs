@@ -10,6 +10,7 @@ use std::time::Duration;
 use baton_client::Client;
 use baton_client::view::{Availability, RunStatus, Time};
 use baton_plan::Plan;
+use baton_plan::duration::describe;
 use baton_report::{Practice, day, format_availability, status_page_with};
 use clap::{Subcommand, ValueEnum};
 use serde::Serialize;
@@ -22,7 +23,7 @@ use crate::output;
 use crate::output::Data;
 use crate::plans::history::{ended_runs, past_run};
 use crate::plans::plan_file::{executable_plan, read_text};
-use crate::render::{Table, or_dash, percent, span};
+use crate::render::{Table, or_dash, percent};
 use crate::report::inventory::services;
 
 /// The label by which a plan says which services it recovers.
@@ -174,13 +175,13 @@ impl Data for Report {
         let table = Table::of(&self.plans)
             .column("PLAN", |line| &line.plan)
             .column("OWNER", |line| &line.owner)
-            .column("OBJECTIVE", |line| or_dash(line.practice.objective_ms.map(span)))
-            .column("TOOK", |line| or_dash(line.practice.median_ms.map(span)))
-            .column("WORST", |line| or_dash(line.practice.worst_ms.map(span)))
-            .column("RPO", |line| or_dash(line.practice.rpo_ms.map(span)))
+            .column("OBJECTIVE", |line| or_dash(line.practice.objective_ms.map(describe)))
+            .column("TOOK", |line| or_dash(line.practice.median_ms.map(describe)))
+            .column("WORST", |line| or_dash(line.practice.worst_ms.map(describe)))
+            .column("RPO", |line| or_dash(line.practice.rpo_ms.map(describe)))
             .column("WORST LOSS", |line| or_dash(line.practice.worst_loss()))
             .column("MET", |line| or_dash(line.practice.met_count()))
-            .column("SINCE OUTAGE", |line| or_dash(line.practice.mean_since_outage_ms.map(span)))
+            .column("SINCE OUTAGE", |line| or_dash(line.practice.mean_since_outage_ms.map(describe)))
             .column("WITHIN FORECAST", |line| match line.practice.forecasts.made {
                 0 => "-".to_owned(),
                 made => format!("{} of {made}", line.practice.forecasts.kept),
@@ -236,7 +237,7 @@ impl Report {
                 let _ = writeln!(
                     text,
                     "{plan}: lost up to {} if the old home kept writing until its fence",
-                    span(ms)
+                    describe(ms)
                 );
             }
             let never: Vec<_> = practice.unexercised_steps().map(|step| step.step.as_str()).collect();
@@ -246,7 +247,7 @@ impl Report {
             for step in &practice.steps {
                 if let Some(slower_ms) = step.slower_ms_a_month {
                     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "positive")]
-                    let slower = span(slower_ms as u64);
+                    let slower = describe(slower_ms as u64);
                     let _ = writeln!(text, "{plan}: {} takes {slower} longer each month", step.step);
                 }
             }

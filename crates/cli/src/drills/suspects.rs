@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 
 use baton_client::view::{Direction, Outcome, RunView, StepKind, StepStatus, StepView};
+use baton_plan::duration::describe;
 use serde::Serialize;
-
-use crate::render::span;
 
 /// A step counts as slowed if it takes this much longer, and a quarter of its own time.
 const MIN_DELAY_MS: i64 = 500;
@@ -106,7 +105,7 @@ pub(crate) fn find(shuffled: &RunView, ordinary: &RunView) -> Vec<Suspect> {
             let overlap_ms =
                 |other: &Execution| other.ended_ms.min(usual.ended_ms) - other.began_ms.max(usual.began_ms);
             let beside = others(&|other, _| other.is_work && overlap_ms(other) >= delay_ms / 2)?;
-            let [alone, usual] = [alone, usual].map(|one| span(one.took_ms().unsigned_abs()));
+            let [alone, usual] = [alone, usual].map(|one| describe(one.took_ms().unsigned_abs()));
             let names = format_names(&beside, "and");
             let text = format!(
                 "{step} took {alone} alone, and {usual} beside {names} in {run}. Do they share a lock?"
@@ -202,7 +201,7 @@ mod tests {
     fn a_step_that_is_slower_beside_another_is_suspected() {
         assert_eq!(
             texts(&["b 0 21", "a 21 41", "c 41 42"], &["a 0 20", "b 0 41", "c 0 1"]),
-            ["b took 2.1s alone, and 4.1s beside a in shop-8. Do they share a lock?"]
+            ["b took 2.1 s alone, and 4.1 s beside a in shop-8. Do they share a lock?"]
         );
     }
 

@@ -3,12 +3,13 @@
 use baton_client::view::{
     CanaryLane, Coverage, Direction, DisabledBy, Firing, Outcome, RunView, StepKind, StepView, Time, Verdict,
 };
+use baton_plan::duration::describe;
 use serde::Serialize;
 
 use super::suspects::{self, Suspect};
 use crate::failure::Exit;
 use crate::output::Data;
-use crate::render::{Table, or_dash, printable, span};
+use crate::render::{Table, or_dash, printable};
 
 /// The result of one drill.
 #[derive(Debug, Serialize)]
@@ -80,7 +81,7 @@ struct StepTime {
 
 impl DrillReport {
     pub(crate) fn of(run: &RunView) -> DrillReport {
-        let (verdict, reason) = run.drill_verdict(span);
+        let (verdict, reason) = run.drill_verdict(describe);
         let steps = run.steps.iter().filter(|step| step.kind() != StepKind::Plan);
         let gap_ms = run.leader_drill.as_ref().and_then(|drill| drill.gap_ms);
         let step = |step: &StepView| StepTime {
@@ -148,7 +149,8 @@ impl Data for DrillReport {
     fn table(&self) -> String {
         let because =
             if self.reason.is_empty() { String::new() } else { format!(": {}", printable(&self.reason)) };
-        let objective = self.objective_ms.map(|ms| format!(", objective {}", span(ms))).unwrap_or_default();
+        let objective =
+            self.objective_ms.map(|ms| format!(", objective {}", describe(ms))).unwrap_or_default();
         let mut table = Table::of(&self.steps)
             .column("STEP", |step| &step.step)
             .column("STATUS", |step| &step.status)
@@ -159,7 +161,7 @@ impl Data for DrillReport {
         let comparison =
             self.comparison.as_ref().map(|comparison| comparison.render(self.verdict)).unwrap_or_default();
         let table = table.column("REASON", |step| step.reason.as_deref().unwrap_or_default());
-        let (verdict, took) = (self.verdict.word(), span(self.recovery_ms));
+        let (verdict, took) = (self.verdict.word(), describe(self.recovery_ms));
         let plot = self
             .canary
             .as_ref()

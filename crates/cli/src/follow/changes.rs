@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 
 use baton_client::view::{Direction, RunStatus, RunView, StepStatus, StepView};
+use baton_plan::duration::describe;
 use owo_colors::OwoColorize;
 
 use crate::render::{
     MAX_SIMILAR_STEPS, MAX_UNFOLDED_STEPS, StatusStyle, approval_progress, is_notable, printable,
-    reason_suffix, remaining_effects, run_badge, span,
+    reason_suffix, remaining_effects, run_badge,
 };
 
 /// The changes from `known` to `next`; the whole state if nothing was known.
@@ -64,7 +65,7 @@ pub(super) fn lost_notice(why: &str) -> String {
 
 /// The run's elapsed time, as the prefix of each line.
 pub(super) fn clock(run: &RunView) -> String {
-    format!("[{:>7}]", span(run.elapsed_ms)).dimmed().to_string()
+    format!("[{:>11}]", describe(run.elapsed_ms)).dimmed().to_string()
 }
 
 /// Whether the run has a new reason for its status.
@@ -99,7 +100,7 @@ fn line(step: &StepView) -> String {
         line += if attempt.direction() == Direction::Undo { " (undo)" } else { "" };
     }
     if let Some(attempt) = last.filter(|_| step.has_ended()) {
-        line += &format!(" after {}", span(attempt.elapsed_ms));
+        line += &format!(" after {}", describe(attempt.elapsed_ms));
     }
     let asked = step.approval.as_ref().filter(|_| step.status() == StepStatus::AwaitingApproval);
     if let Some(approval) = asked {

@@ -1,10 +1,11 @@
 //! The live display of a run: a header, and one line per step as far as the terminal's height allows.
 
 use baton_client::view::{RunView, StepStatus, StepView};
+use baton_plan::duration::describe;
 use owo_colors::{OwoColorize, Style};
 
 use super::changes::lost_notice;
-use crate::render::{Branch, StatusStyle, objective_warning, printable, span, status_details, tree};
+use crate::render::{Branch, StatusStyle, objective_warning, printable, status_details, tree};
 
 /// The size of the terminal.
 #[derive(Debug, Clone, Copy)]
@@ -44,8 +45,8 @@ fn header(run: &RunView, branches: &[Branch<'_>], since_ms: u64, size: Size) -> 
     };
     let elapsed_ms = run.elapsed_ms + if run.has_ended() { 0 } else { since_ms };
     let left = run.remaining.filter(|left| left.p50_ms > 0 && !run.has_ended() && !run.needs_operator);
-    let whole = left.map(|left| format!(" of ~{}", span(elapsed_ms + left.p50_ms))).unwrap_or_default();
-    let elapsed = span(elapsed_ms);
+    let whole = left.map(|left| format!(" of ~{}", describe(elapsed_ms + left.p50_ms))).unwrap_or_default();
+    let elapsed = describe(elapsed_ms);
     let reason = run.reason.as_ref().map(|reason| format!(" · {}", printable(reason))).unwrap_or_default();
     let warning = objective_warning(run).map(|warning| format!(" · {warning}")).unwrap_or_default();
     let text = format!(
@@ -114,7 +115,7 @@ fn step_line(run: &RunView, branch: &Branch<'_>, since_ms: u64, widths: &Widths,
     let path = if step.critical { "◆" } else { " " };
     let name = format!("{:<width$}", truncate(&printable(&branch.name()), widths.step), width = widths.step);
     let rest = format!(
-        "  {:<region$}  {:<agent$}  {:>7}  {}",
+        "  {:<region$}  {:<agent$}  {:>11}  {}",
         truncate(step.region.as_deref().unwrap_or(""), widths.region),
         truncate(agent(step), widths.agent),
         time(step, since_ms),
@@ -136,7 +137,7 @@ fn step_line(run: &RunView, branch: &Branch<'_>, since_ms: u64, widths: &Widths,
 fn time(step: &StepView, since_ms: u64) -> String {
     let Some(last) = step.last_attempt() else { return String::new() };
     let recorded: u64 = step.attempts.iter().map(|attempt| attempt.elapsed_ms).sum();
-    span(recorded + if last.outcome.is_none() { since_ms } else { 0 })
+    describe(recorded + if last.outcome.is_none() { since_ms } else { 0 })
 }
 
 /// What the glyph does not show already.

@@ -3,11 +3,11 @@
 use std::fmt::Write;
 
 use baton_client::view::{DataCopy, Dataset, DatasetList};
-use baton_plan::duration::format;
+use baton_plan::duration::describe;
 use owo_colors::Style;
 use serde::Serialize;
 
-use super::{Cell, Table, or_dash, printable, span};
+use super::{Cell, Table, or_dash, printable};
 use crate::output::Data;
 
 /// The headings of [`row`].
@@ -82,7 +82,7 @@ fn render_copies(datasets: &[Dataset]) -> String {
                     "if {} kept writing, {} would lose up to {} of {}",
                     dataset.home,
                     copy.copy,
-                    span(ms),
+                    describe(ms),
                     dataset.name
                 );
             }
@@ -100,15 +100,15 @@ fn render_copies(datasets: &[Dataset]) -> String {
 fn row(dataset: &Dataset, copy: &DataCopy) -> [String; 9] {
     let source = if copy.reported { ", reported by the probe" } else { "" };
     let measured =
-        copy.age_ms.map(|ms| format!("{} ago{}{source}", span(ms), if copy.old { " (old)" } else { "" }));
+        copy.age_ms.map(|ms| format!("{} ago{}{source}", describe(ms), if copy.old { " (old)" } else { "" }));
     [
         dataset.name.clone(),
         dataset.home.clone(),
         copy.copy.clone(),
         if copy.sync == Some(true) { format!("{}, sync", copy.by) } else { copy.by.clone() },
-        or_dash(copy.behind_ms.map(span)),
-        or_dash(copy.worst_ms.map(span)),
-        or_dash(dataset.objective_ms.map(format)),
+        or_dash(copy.behind_ms.map(describe)),
+        or_dash(copy.worst_ms.map(describe)),
+        or_dash(dataset.objective_ms.map(describe)),
         format_loss(copy.loss_ms),
         measured.unwrap_or_else(|| "never".to_owned()),
     ]
@@ -118,6 +118,6 @@ fn format_loss(loss_ms: Option<u64>) -> String {
     match loss_ms {
         None => "unknown".to_owned(),
         Some(0) => "nothing".to_owned(),
-        Some(ms) => span(ms),
+        Some(ms) => describe(ms),
     }
 }

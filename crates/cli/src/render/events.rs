@@ -1,9 +1,10 @@
 //! The timeline of a run.
 
 use baton_client::view::EventList;
+use baton_plan::duration::describe;
 use owo_colors::Style;
 
-use super::{Cell, Table, or_dash, span};
+use super::{Cell, Table, or_dash};
 use crate::output::Data;
 
 impl Data for EventList {
@@ -11,7 +12,7 @@ impl Data for EventList {
         Table::of(&self.events)
             .column("#", |event| event.sequence)
             .column("AT", |event| or_dash(event.at))
-            .column("AFTER", |event| span(event.elapsed_ms))
+            .column("AFTER", |event| describe(event.elapsed_ms))
             .styled("EVENT", |event| Cell::new(&event.kind, Style::new().dimmed()))
             .column("STEP", |event| or_dash(event.step.as_ref()))
             .column("WHAT HAPPENED", |event| &event.text)

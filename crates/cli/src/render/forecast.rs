@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use baton_client::view::RunStatus;
 use baton_forecast::{Forecast, Peak, StepForecast, SweepPoint};
+use baton_plan::duration::describe;
 use serde::Serialize;
 
 use super::footprint::format_size;
-use super::{Table, join_or_dash, or_dash, percent, span};
+use super::{Table, join_or_dash, or_dash, percent};
 use crate::output::Data;
 use crate::plans::history::{DiskLimit, FailureCount};
 
@@ -61,7 +62,7 @@ impl Data for Simulated {
         let prediction = &self.forecast;
         let mut page = format!("{}\n", headline(prediction));
         if prediction.people_ms.p50 > 0 {
-            let (p50, p90) = (span(prediction.people_ms.p50), span(prediction.people_ms.p90));
+            let (p50, p90) = (describe(prediction.people_ms.p50), describe(prediction.people_ms.p90));
             let _ = writeln!(page, "waiting for people: median {p50}, 90 % within {p90}");
         }
         for (status, share) in prediction
@@ -86,10 +87,10 @@ impl Data for Simulated {
                 format!("{}{}", step.class, if step.waits_for_person { ", person" } else { "" })
             })
             .column("ON CRITICAL PATH", |(step, _)| percent(step.on_path))
-            .column("MEDIAN", |(step, _)| span(step.takes.p50_ms))
-            .column("90 % WITHIN", |(step, _)| span(step.takes.p90_ms))
+            .column("MEDIAN", |(step, _)| describe(step.takes.p50_ms))
+            .column("90 % WITHIN", |(step, _)| describe(step.takes.p90_ms))
             .column("SAVED IF HALVED", |(step, _)| {
-                or_dash(Some(step.saved_if_halved_ms).filter(|ms| *ms > 0).map(span))
+                or_dash(Some(step.saved_if_halved_ms).filter(|ms| *ms > 0).map(describe))
             })
             .column("BASED ON", |(step, _)| match step.samples {
                 0 => step.from.to_owned(),
@@ -101,7 +102,7 @@ impl Data for Simulated {
         let _ = write!(page, "\n{}", steps.text());
         for barrier in &prediction.barriers {
             let (step, wait, saved) =
-                (&barrier.step, span(barrier.wait_ms), span(barrier.saved_if_removed_ms));
+                (&barrier.step, describe(barrier.wait_ms), describe(barrier.saved_if_removed_ms));
             page +=
                 &format!("\nthe first step before {step} waits {wait}; without it, the run saves {saved}\n");
         }
@@ -116,10 +117,10 @@ impl Data for Simulated {
 }
 
 fn headline(prediction: &Forecast) -> String {
-    let (p50, p90) = (span(prediction.takes.p50_ms), span(prediction.takes.p90_ms));
+    let (p50, p90) = (describe(prediction.takes.p50_ms), describe(prediction.takes.p90_ms));
     let objective = match (prediction.objective_ms, prediction.chance_met) {
         (Some(objective_ms), Some(chance)) => {
-            format!("; {} of the runs meet the objective of {}", percent(chance), span(objective_ms))
+            format!("; {} of the runs meet the objective of {}", percent(chance), describe(objective_ms))
         }
         _ => String::new(),
     };
@@ -149,8 +150,8 @@ impl Sweep {
         let (Some(knee), Some(last)) = (knee, self.rows.last()) else { return String::new() };
         let mut table = Table::of(&self.rows)
             .column("LIMIT", |row| row.point.value)
-            .column("MEDIAN", |row| span(row.point.takes.p50_ms))
-            .column("90 % WITHIN", |row| span(row.point.takes.p90_ms))
+            .column("MEDIAN", |row| describe(row.point.takes.p50_ms))
+            .column("90 % WITHIN", |row| describe(row.point.takes.p90_ms))
             .column("PEAK STEPS", |row| row.point.peak);
         let mut advice = if !self.recovers {
             "most runs do not succeed, so no limit is recommended\n".to_owned()
@@ -212,7 +213,7 @@ fn failures(prediction: &Forecast) -> String {
     let table = Table::of(&prediction.failures)
         .column("IF IT FAILS", |failing| &failing.step)
         .column("THE RUN ENDS AS", |failing| failing.status)
-        .column("AFTER", |failing| span(failing.takes.p50_ms))
+        .column("AFTER", |failing| describe(failing.takes.p50_ms))
         .column("UNDONE", |failing| join_or_dash(&failing.undone, ", "));
     format!("\n{}", table.text())
 }

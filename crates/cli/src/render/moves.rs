@@ -5,10 +5,11 @@ use std::fmt::Write as _;
 
 use baton_client::DecisionKind;
 use baton_client::view::{Move, MoveList, MoveQuestion, MoveStatus};
+use baton_plan::duration::describe;
 use baton_plan::shell::quoted;
 use owo_colors::Style;
 
-use super::readiness::{clock, loss};
+use super::readiness::loss;
 use super::{Cell, Table, join_names, or_dash, printable};
 use crate::output::Data;
 
@@ -30,7 +31,7 @@ impl Data for MoveList {
                 or_dash(one.mode.as_ref()),
                 one.status.replace('_', " "),
                 or_dash(one.run.as_ref()),
-                or_dash(one.forecast_ms.map(clock)),
+                or_dash(one.forecast_ms.map(describe)),
                 or_dash(one.loss.iter().map(loss).reduce(|all, next| format!("{all}, {next}"))),
             ];
             table.row(

@@ -3,9 +3,10 @@
 use std::fmt::Write as _;
 
 use baton_client::view::{DataLoss, PlanReadiness, ReadinessList, ReadinessProblem, ServiceReadiness};
+use baton_plan::duration::describe;
 use owo_colors::{OwoColorize, Style};
 
-use super::{Cell, Table, printable, span};
+use super::{Cell, Table, printable};
 use crate::output::Data;
 
 const NOTHING: &str = "–";
@@ -80,7 +81,8 @@ pub(super) fn row(plan: &PlanReadiness) -> [Cell; 6] {
         Some(false) => Cell::new("no", Style::new().red().bold()),
         None => Cell::new("unknown", Style::new().yellow()),
     };
-    let takes = plan.p50_ms.zip(plan.p90_ms).map(|(p50, p90)| format!("{} (p90 {})", clock(p50), clock(p90)));
+    let takes =
+        plan.p50_ms.zip(plan.p90_ms).map(|(p50, p90)| format!("{} (p90 {})", describe(p50), describe(p90)));
     let of_copy = |one: &DataLoss| match plan.loss.iter().filter(|other| other.data == one.data).count() {
         1 => loss(one),
         _ => format!("{} in {}", loss(one), one.copy),
@@ -140,20 +142,11 @@ pub(super) fn statement(subject: &str, problem: &ReadinessProblem, is_warning: b
     format!("{label}: {subject}{}\n", printable(&problem.summary()))
 }
 
-/// A duration as `1:10` or `2:01:10`, rounded up to seconds.
-pub(super) fn clock(ms: u64) -> String {
-    match ms.div_ceil(1000) {
-        seconds @ ..3600 => format!("{}:{:02}", seconds / 60, seconds % 60),
-        seconds => format!("{}:{:02}:{:02}", seconds / 3600, seconds / 60 % 60, seconds % 60),
-    }
-}
-
 pub(super) fn loss(loss: &DataLoss) -> String {
     let amount = match loss.ms {
         None => "unknown".to_owned(),
         Some(0) => "nothing".to_owned(),
-        Some(ms @ ..60_000) => format!("{}.{} s", ms.div_ceil(100) / 10, ms.div_ceil(100) % 10),
-        Some(ms) => span(ms),
+        Some(ms) => describe(ms),
     };
     format!("{}: {amount}", loss.data)
 }
@@ -170,10 +163,9 @@ mod tests {
     }
 
     #[test]
-    fn durations_and_losses_are_rounded_up() {
-        assert_eq!([1, 70_000, 7_270_000].map(clock), ["0:01", "1:10", "2:01:10"]);
+    fn losses_are_rounded_up() {
         let of = |ms| loss(&DataLoss { data: "orders".into(), copy: "west".into(), ms, objective_ms: None });
-        let expected = ["orders: unknown", "orders: nothing", "orders: 0.1 s", "orders: 0.4 s"];
-        assert_eq!([None, Some(0), Some(1), Some(400)].map(of), expected);
+        let expected = ["orders: unknown", "orders: nothing", "orders: 1 ms", "orders: 1.5 s"];
+        assert_eq!([None, Some(0), Some(1), Some(1401)].map(of), expected);
     }
 }

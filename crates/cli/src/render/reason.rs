@@ -1,9 +1,10 @@
 //! Explains a step's status in one line.
 
 use baton_client::view::{Approval, Lock, RunView, StepStatus};
+use baton_plan::duration::describe;
 
+use super::printable;
 use super::tree::Branch;
-use super::{printable, span};
 
 /// All details that belong beside a step's status.
 pub(crate) fn status_details(run: &RunView, branch: &Branch<'_>) -> String {
@@ -19,7 +20,7 @@ pub(crate) fn status_details(run: &RunView, branch: &Branch<'_>) -> String {
     }
     if let Some(ms) = step.not_before_ms_left {
         let word = if step.attempts.is_empty() { "for another" } else { "again in" };
-        words.push(format!("{word} {}", span(ms)));
+        words.push(format!("{word} {}", describe(ms)));
     }
     if !step.mode.is_empty() && step.mode != run.mode {
         words.push(step.mode.clone());
@@ -41,7 +42,7 @@ pub(crate) fn approval_progress(approval: &Approval) -> Option<String> {
         words.push(approval_count(approval));
     }
     if let Some(ms) = approval.deadline_ms_left {
-        words.push(format!("{} left", span(ms)));
+        words.push(format!("{} left", describe(ms)));
     }
     (!words.is_empty()).then(|| words.join(", "))
 }
@@ -56,5 +57,5 @@ pub(crate) fn approval_count(approval: &Approval) -> String {
 /// Describes a lock, its holder, and how long it has been held.
 pub(crate) fn describe_lock(lock: &Lock) -> String {
     let step = lock.step.as_ref().map(|step| format!(", step {step},")).unwrap_or_default();
-    printable(&format!("lock {}, held by {}{step} for {}", lock.lock, lock.run, span(lock.held_ms)))
+    printable(&format!("lock {}, held by {}{step} for {}", lock.lock, lock.run, describe(lock.held_ms)))
 }

@@ -1,7 +1,7 @@
 //! When a run will probably be over, and whether it meets its objective.
 
 use baton_client::view::{ObjectiveStatus, RunView};
-use baton_plan::duration::format;
+use baton_plan::duration::describe;
 
 use super::percentiles;
 
@@ -30,7 +30,7 @@ pub(crate) fn remaining_time(run: &RunView) -> Option<String> {
 
 /// A warning if the objective is at risk or missed.
 pub(crate) fn objective_warning(run: &RunView) -> Option<String> {
-    let objective = format(run.objectives.rto_ms?);
+    let objective = describe(run.objectives.rto_ms?);
     match run.objective_status()? {
         ObjectiveStatus::Safe => None,
         ObjectiveStatus::AtRisk => Some(format!("the objective of {objective} is at risk")),
@@ -54,8 +54,8 @@ mod tests {
             objective_warning(&run).unwrap_or_default()
         };
         assert_eq!(at(10_000, 20_000, 60_000), "");
-        assert_eq!(at(10_000, 70_000, 60_000), "the objective of 1m is at risk");
-        assert_eq!(at(65_000, 70_000, 60_000), "the objective of 1m will probably be missed");
-        assert_eq!(at(65_000, 70_000, 2_000), "the objective of 2s is missed");
+        assert_eq!(at(10_000, 70_000, 60_000), "the objective of 1 min is at risk");
+        assert_eq!(at(65_000, 70_000, 60_000), "the objective of 1 min will probably be missed");
+        assert_eq!(at(65_000, 70_000, 2_000), "the objective of 2 s is missed");
     }
 }

@@ -3,14 +3,14 @@
 use std::fmt::Write;
 
 use baton_client::view::{AttemptView, Direction, RunView, StepStatus, StepView};
-use baton_plan::duration;
+use baton_plan::duration::describe;
 use owo_colors::{OwoColorize, Style};
 
 use super::reason::{describe_lock, status_details};
 use super::tree::{Line, fold};
 use super::{
     Branch, Cell, StatusStyle, Table, advice, footprint, forecast, format_promotion, printable,
-    reason_suffix, remaining_effects, remaining_time, run_badge, span, tree,
+    reason_suffix, remaining_effects, remaining_time, run_badge, tree,
 };
 use crate::output::Data;
 
@@ -135,8 +135,8 @@ fn took(run: &RunView) -> String {
     let so_far = if run.has_ended() { "" } else { " so far" };
     let has_forecast = run.forecast.is_some() || run.remaining.is_some();
     let predicted =
-        run.predicted_ms.filter(|_| !has_forecast).map(|ms| format!(" (estimated: {})", span(ms)));
-    format!("{}{so_far}{}", span(run.elapsed_ms), predicted.unwrap_or_default())
+        run.predicted_ms.filter(|_| !has_forecast).map(|ms| format!(" (estimated: {})", describe(ms)));
+    format!("{}{so_far}{}", describe(run.elapsed_ms), predicted.unwrap_or_default())
 }
 
 /// The plan's objectives, and whether the recovery time has been kept so far.
@@ -151,10 +151,10 @@ fn objectives(run: &RunView) -> Option<String> {
         };
         let stop = recovery.stop.as_ref();
         let until =
-            stop.map(|stop| format!(": {} to the end of {}", span(recovery.elapsed_ms), printable(stop)));
-        format!("recovery time {} ({held}{})", duration::format(rto_ms), until.unwrap_or_default())
+            stop.map(|stop| format!(": {} to the end of {}", describe(recovery.elapsed_ms), printable(stop)));
+        format!("recovery time {} ({held}{})", describe(rto_ms), until.unwrap_or_default())
     });
-    let rpo = run.objectives.rpo_ms.map(|ms| format!("recovery point {}", duration::format(ms)));
+    let rpo = run.objectives.rpo_ms.map(|ms| format!("recovery point {}", describe(ms)));
     let both: Vec<_> = rto.into_iter().chain(rpo).collect();
     (!both.is_empty()).then(|| both.join(", "))
 }
@@ -214,7 +214,7 @@ fn row(run: &RunView, branch: &Branch<'_>) -> [Cell; 8] {
         step.region.as_deref().unwrap_or("-").into(),
         last.and_then(|attempt| attempt.agent.as_deref()).unwrap_or("-").into(),
         attempts(step).into(),
-        (if has_begun { span(time_ms) } else { "-".to_owned() }).into(),
+        (if has_begun { describe(time_ms) } else { "-".to_owned() }).into(),
         status_details(run, branch).into(),
     ]
 }

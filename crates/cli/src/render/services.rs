@@ -3,13 +3,14 @@
 use std::fmt::Write as _;
 
 use baton_client::view::{Health, Service, ServiceDetails, ServiceLimits, ServiceList};
+use baton_plan::duration::describe;
 use baton_report::services::{describe_side, remedy};
 use baton_report::{format_availability, format_receipt};
 use owo_colors::Style;
 use serde::Serialize;
 
 use super::readiness::{finding, row, statement};
-use super::{Cell, Table, or_dash, printable, span};
+use super::{Cell, Table, or_dash, printable};
 use crate::output::Data;
 
 const MAX_OUTAGES: usize = 10;
@@ -65,11 +66,11 @@ impl Data for ServiceDetails {
                         "{} since {}, down for {}",
                         format_availability(one),
                         one.since,
-                        span(one.down_ms)
+                        describe(one.down_ms)
                     )
                 }),
             ),
-            ("unmeasured:", service.availability.map(|one| one.unmeasured_ms).filter(|ms| *ms > 0).map(span)),
+            ("unmeasured:", service.availability.map(|one| one.unmeasured_ms).filter(|ms| *ms > 0).map(describe)),
             ("owner:", service.owner.clone()),
             ("description:", service.description.clone()),
             ("limits:", format_limits(service.limits)),
@@ -190,11 +191,7 @@ fn render_sides(service: &Service) -> String {
             or_dash(side.open.map(|is_open| if is_open { "allowed" } else { "refused" })),
             or_dash(side.position),
             or_dash(side.lineage.as_ref()),
-            or_dash(
-                side.behind_ms
-                    .or(side.loss_ms)
-                    .map(|ms| baton_plan::duration::format(ms.next_multiple_of(100))),
-            ),
+            or_dash(side.behind_ms.or(side.loss_ms).map(describe)),
         ];
         table.row(cells.map(Cell::from));
     }

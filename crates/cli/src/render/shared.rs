@@ -1,9 +1,10 @@
 //! Regions, locks and resources, which runs share.
 
 use baton_client::view::{LockList, Region, RegionList, ResourceList};
+use baton_plan::duration::describe;
 use owo_colors::Style;
 
-use super::{Cell, Table, join_or_dash, or_dash, printable, span};
+use super::{Cell, Table, join_or_dash, or_dash, printable};
 use crate::output::Data;
 
 impl Data for RegionList {
@@ -56,7 +57,7 @@ impl Data for LockList {
             .column("LOCK", |lock| &lock.lock)
             .column("RUN", |lock| &lock.run)
             .column("STEP", |lock| or_dash(lock.step.as_ref()))
-            .column("HELD FOR", |lock| span(lock.held_ms))
+            .column("HELD FOR", |lock| describe(lock.held_ms))
             .column("SINCE", |lock| or_dash(lock.since))
             .column("STARTED BY", |lock| &lock.operator)
             .column("WAITING", |lock| join_or_dash(&lock.waiting, ", "))

@@ -5,12 +5,13 @@ use std::fmt::Write as _;
 use baton_client::view::{
     AgentStatus, ClusterStatus, Health, MoveList, MoveStatus, Region, RunSummary, Service, Time,
 };
+use baton_plan::duration::describe;
 use baton_report::services::{headline, is_urgent, sort, worst};
 use owo_colors::OwoColorize;
 use serde::Serialize;
 
+use super::printable;
 use super::services::{health_style, join_paragraphs, render_list};
-use super::{printable, span};
 use crate::output::Data;
 
 /// More services and runs are only counted, so that the first screen has the headline and the action.
@@ -144,7 +145,7 @@ fn render_service(service: &Service) -> String {
     let _ = writeln!(text, "{}", printable(&problem.what));
     if let Some(since) = service.down_since {
         let open = service.outages.first().filter(|outage| outage.ended_at.is_none());
-        let length = open.map(|outage| format!(", for {}", span(outage.lasted_ms))).unwrap_or_default();
+        let length = open.map(|outage| format!(", for {}", describe(outage.lasted_ms))).unwrap_or_default();
         let _ = writeln!(text, "  since: {since}{length}");
     }
     for work in &service.work {

@@ -4,10 +4,11 @@ use baton_client::view::{
     Automation, AutomationChange, AutomationChanged, AutomationKind, AutomationList, DisabledBy, Firing,
     SignalSent, TriggerTest,
 };
+use baton_plan::duration::describe;
 use owo_colors::Style;
 use serde::Serialize;
 
-use super::{Cell, Table, or_dash, printable, reason_suffix, span};
+use super::{Cell, Table, or_dash, printable, reason_suffix};
 use crate::output::Data;
 use crate::prediction::score::Score;
 
@@ -203,7 +204,7 @@ impl Data for ScoredTest {
                 .column("REGION", |outage| or_dash(outage.region.as_ref()))
                 .column("RUN", |outage| or_dash(outage.run.as_ref()))
                 .column("WARNED", |outage| {
-                    outage.warned_ms.map_or("no".to_owned(), |ms| span(ms) + " ahead")
+                    outage.warned_ms.map_or("no".to_owned(), |ms| describe(ms) + " ahead")
                 });
             text += &format!("\n{}", table.text());
         }
@@ -227,7 +228,7 @@ impl Data for ScoredTest {
 fn headline(score: &Score) -> String {
     let data_ms = score.until.as_ms().abs_diff(score.from.as_ms());
     let data =
-        if data_ms < 2 * DAY_MS { span(data_ms) } else { count((data_ms + DAY_MS / 2) / DAY_MS, "day") };
+        if data_ms < 2 * DAY_MS { describe(data_ms) } else { count((data_ms + DAY_MS / 2) / DAY_MS, "day") };
     let leads = score.outages.iter().filter_map(|outage| outage.warned_ms);
     let ahead = leads.clone().min().zip(leads.clone().max()).map(|(least, most)| {
         let (unit_ms, unit) = if least < 60_000 { (1000, "second") } else { (60_000, "minute") };

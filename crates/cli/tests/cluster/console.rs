@@ -281,7 +281,8 @@ fn a_gate_asks_with_its_description_and_its_values() {
         });
     }
     cluster.baton(&["run", "override", &run, "loss", "--reason", "accepted"]).success();
-    cluster.wait_until("the loss", || get(&console, &format!("/runs/{run}")).text.contains("up to 2m40s"));
+    cluster
+        .wait_until("the loss", || get(&console, &format!("/runs/{run}")).text.contains("up to 2 min 40 s"));
 }
 
 #[test]

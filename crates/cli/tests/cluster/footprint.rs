@@ -22,6 +22,6 @@ fn the_footprint_of_a_process_is_in_the_run_its_report_and_the_history() {
     assert!(cluster.step(&run, "nothing")["attempts"][0]["footprint"].is_null());
     for command in [["run", "show", &run], ["run", "report", &run], ["plan", "history", "shop"]] {
         let page = cluster.baton(&command).success().stdout;
-        assert!(page.contains("of 7m"), "{page}");
+        assert!(page.contains("of 7 min"), "{page}");
     }
 }

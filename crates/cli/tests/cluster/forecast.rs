@@ -40,7 +40,7 @@ fn a_forecast_uses_what_steps_took_in_earlier_runs() {
     // Without a cluster, a file has its estimates.
     let file = cluster.file("shop.yaml");
     let alone = run_baton(&["plan", "simulate", &file, "--draws", "20"], &[]).success();
-    assert!(alone.stdout.contains("0 % of the runs meet the objective of 10m00s"), "{alone:?}");
+    assert!(alone.stdout.contains("0 % of the runs meet the objective of 10 min"), "{alone:?}");
 }
 
 #[test]
@@ -84,7 +84,7 @@ fn a_run_knows_how_long_it_takes_and_that_its_objective_is_missed() {
     assert_eq!((&forecast["chance_met"], &forecast["runs"]), (&0.0.into(), &0.into()), "{forecast}");
     assert!(forecast["p50_ms"].as_u64() > Some(1_800_000), "{forecast}");
     let shown = cluster.baton(&["run", "show", &run]).success().stdout;
-    assert!(shown.matches("90 % within").count() == 1 && shown.contains("objective of 2s"), "{shown}");
+    assert!(shown.matches("90 % within").count() == 1 && shown.contains("objective of 2 s"), "{shown}");
     cluster.wait_until("the objective is missed", || {
         cluster.event_kinds(&run).contains(&"objective_missed".into())
     });
@@ -153,7 +153,7 @@ fn a_report_has_the_facts_and_keeps_text_text() {
     cluster.wait_for_run(&run, "succeeded");
     let report = |format: &str| cluster.baton(&["run", "report", &run, "--format", format]).success().stdout;
     let text = report("md");
-    assert!(text.contains("within the objective of 10m00s") && text.contains("ok → a\n"), "{text}");
+    assert!(text.contains("within the objective of 10 min") && text.contains("ok → a\n"), "{text}");
     assert!(text.contains("&lt;script>alert(1)&lt;/script> \\| sure"), "{text}");
     let page = report("html");
     assert!(page.contains("&lt;script&gt;alert(1)") && !page.contains("<script"), "{page}");
@@ -246,7 +246,7 @@ fn the_report_of_an_automatic_run_has_its_real_path_its_outage_and_the_accepted_
     assert_eq!(ended["steps"][0]["critical"], false);
     let report = cluster.baton(&["run", "report", "shop-1"]).success().stdout;
     assert_contains(&report, &["lag → loss → promote", "since the outage began"]);
-    assert_contains(&report, &["above the objective of 2.0s; accepted by ada"]);
+    assert_contains(&report, &["above the objective of 2 s; accepted by ada"]);
     // An accepted loss still misses the objective.
     cluster.baton(&["report", "objectives", "--strict"]).fails_with(3, "did not meet its objective");
     let objectives = cluster.json(&["report", "objectives"]);

@@ -1,6 +1,7 @@
 //! The copies of datasets, and what a promotion would lose.
 
 use baton_client::view::{DataCopy, Dataset};
+use baton_plan::duration::describe;
 use maud::{Markup, html};
 
 use super::layout::{Card, render_risk};
@@ -8,7 +9,7 @@ use super::page_clock::date_time;
 use super::table::Column::{Short, Text};
 use super::table::table;
 use crate::badge::Badge;
-use crate::format::{data_loss, lag};
+use crate::format::data_loss;
 use crate::rendered_page::Part;
 use crate::text::prose;
 
@@ -43,7 +44,7 @@ pub(super) fn render(datasets: &[Dataset]) -> Part {
 }
 
 fn row(dataset: &Dataset, copy: &DataCopy) -> [Markup; 7] {
-    let optional_lag = |ms: Option<u64>| ms.map_or("–".to_owned(), lag);
+    let optional_lag = |ms: Option<u64>| ms.map_or("–".to_owned(), describe);
     [
         html! {
             b { (dataset.name) } br;
@@ -55,7 +56,7 @@ fn row(dataset: &Dataset, copy: &DataCopy) -> [Markup; 7] {
         html! { (optional_lag(dataset.objective_ms)) },
         html! {
             (data_loss(copy.loss_ms))
-            @if let Some(ms) = copy.loss_if_writing_ms.filter(|ms| Some(*ms) > copy.loss_ms) { br; small { (lag(ms)) " if " (dataset.home) " kept writing" } }
+            @if let Some(ms) = copy.loss_if_writing_ms.filter(|ms| Some(*ms) > copy.loss_ms) { br; small { (describe(ms)) " if " (dataset.home) " kept writing" } }
             @if copy.reported { br; small { "Reported by the probe" } }
         },
         html! { (date_time(copy.measured_at)) @if copy.old { " " (Badge::new("you", "asks", "old")) } },

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use baton_client::view::{AutomationList, FiringResult, RunView};
 use baton_client::{Client, Error, Filter};
+use baton_plan::duration::describe;
 use maud::html;
 
 use super::layout::Card;
@@ -12,7 +13,7 @@ use super::runs::run_link;
 use super::table::Column::{Short, Text};
 use super::table::table;
 use crate::badge::{Badge, verdict_badge};
-use crate::format::{duration, optional_duration};
+use crate::format::optional_duration;
 use crate::rendered_page::{Part, RenderedPage};
 use crate::text::prose;
 
@@ -51,12 +52,12 @@ impl Data {
 
     fn render_drills(&self) -> Part {
         let row = |run: &Arc<RunView>| {
-            let (verdict, why) = run.drill_verdict(duration);
+            let (verdict, why) = run.drill_verdict(describe);
             [
                 run_link(&run.run, false),
                 html! { (verdict_badge(verdict)) @if !why.is_empty() { br; small { (prose(&why)) } } },
                 date_time(run.started_at),
-                html! { (duration(run.recovery.elapsed_ms)) },
+                html! { (describe(run.recovery.elapsed_ms)) },
                 html! { (optional_duration(run.objectives.rto_ms)) },
             ]
         };

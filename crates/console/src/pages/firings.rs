@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use baton_client::view::{AutomationList, Firing, FiringResult, RunStatus, RunView};
 use baton_client::{Client, DecisionKind, Error};
+use baton_plan::duration::describe;
 use maud::{Markup, html};
 
 use super::layout::Card;
@@ -16,7 +17,7 @@ use super::table::Column::{Short, Text};
 use super::table::table;
 use crate::address;
 use crate::badge::{Badge, run_badge, status_badge, verdict_badge};
-use crate::format::{duration, shorten};
+use crate::format::shorten;
 use crate::rendered_page::Part;
 use crate::rights::Rights;
 use crate::text::prose;
@@ -130,7 +131,7 @@ impl Row {
             return (badge, self.firing.reason.clone().unwrap_or_default());
         };
         if run.drill && run.has_ended() {
-            let (verdict, why) = run.drill_verdict(duration);
+            let (verdict, why) = run.drill_verdict(describe);
             return (Badge { word: format!("drill {}", verdict.word()), ..verdict_badge(verdict) }, why);
         }
         (run_badge(run), run.reason.clone().unwrap_or_default())
@@ -141,9 +142,9 @@ impl Row {
         let result = html! {
             (badge)
             @if let Some(run) = self.run.as_ref().filter(|run| run.has_ended()) {
-                " after " (duration(run.elapsed_ms))
+                " after " (describe(run.elapsed_ms))
                 @if let Some(ms) = run.objectives.rto_ms.filter(|ms| !run.drill && run.recovery.elapsed_ms > *ms) {
-                    " " (Badge::new("bad", "risk", format!("objective {} missed", duration(ms))))
+                    " " (Badge::new("bad", "risk", format!("objective {} missed", describe(ms))))
                 }
             }
             @if !why.is_empty() { p { small { (prose(&shorten(&why, MAX_REASON_CHARS))) } } }

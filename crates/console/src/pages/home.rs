@@ -8,6 +8,7 @@ use baton_client::view::{
     StepStatus, Time,
 };
 use baton_client::{Client, Error, Search};
+use baton_plan::duration::describe;
 use baton_report::services::{headline, worst};
 use futures::future::try_join_all;
 use maud::{Markup, html};
@@ -32,7 +33,7 @@ use super::track_record::TrackRecord;
 use crate::address;
 use crate::badge::{Badge, glyph, health_badge, objective_badge, region_badge, run_badge, summary_badge};
 use crate::forecast::RunForecast;
-use crate::format::{self, duration, optional_duration};
+use crate::format::{self, optional_duration};
 use crate::questions::{MAX_QUESTIONS, Question, open_questions};
 use crate::rendered_page::{Part, RenderedPage};
 use crate::text::prose;
@@ -388,7 +389,7 @@ fn plan_risks(list: &PlanList) -> impl Iterator<Item = Markup> {
             TrackRecord::NeverSucceeded => html! { " has never succeeded, not even as a drill" },
             TrackRecord::Unproven => html! { " has not succeeded since it was changed. It is at version " (plan.plan_version) },
             TrackRecord::TooSlow(last) => {
-                html! { " took " (duration(last.recovery_ms)) " last time, but its objective is " (optional_duration(plan.objective_ms)) }
+                html! { " took " (describe(last.recovery_ms)) " last time, but its objective is " (optional_duration(plan.objective_ms)) }
             }
             TrackRecord::LongAgo(last) => html! { " last succeeded on " (date_time(Some(last.ended_at))) },
             TrackRecord::Recent => return None,

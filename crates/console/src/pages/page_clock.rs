@@ -1,10 +1,10 @@
 //! Renders times, and clocks that count up or down in the browser.
 
 use baton_client::view::Time;
+use baton_plan::duration::describe;
 use maud::{Markup, html};
 
 use crate::forecast::RunForecast;
-use crate::format::duration;
 
 /// The wall time at which a page is rendered. `None` for updates: browsers advance the clocks, so that is not a change.
 #[derive(Debug, Clone, Copy)]
@@ -14,25 +14,31 @@ impl PageClock {
     /// A clock that counts up.
     pub(crate) fn since(self, from: Time) -> Markup {
         let passed = self.0.map(|now_ms| u64::try_from(now_ms - from.as_ms()).unwrap_or(0));
-        html! { span data-from=(from.as_ms()) { @if let Some(ms) = passed { (duration(ms - ms % 1000)) } } }
+        html! { span data-from=(from.as_ms()) { @if let Some(ms) = passed { (describe_ticks(ms)) } } }
     }
 
     /// A clock that counts down.
     pub(crate) fn until(self, then_ms: i64) -> Markup {
         let left = self.0.map(|now_ms| u64::try_from(then_ms - now_ms).unwrap_or(0));
-        html! { span data-until=(then_ms) { @if let Some(ms) = left { (duration(ms - ms % 1000)) } } }
+        html! { span data-until=(then_ms) { @if let Some(ms) = left { (describe_ticks(ms)) } } }
     }
 
     /// The time that a run has left. It stands still while the run waits for a person.
     pub(crate) fn time_left(self, forecast: &RunForecast) -> Markup {
         html! {
             @match forecast.left_ms.zip(forecast.end_ms()) {
-                Some((left_ms, _)) if forecast.is_waiting => { "≈\u{a0}" (duration(left_ms.next_multiple_of(1000))) }
+                Some((left_ms, _)) if forecast.is_waiting => { "≈\u{a0}" (describe(left_ms.next_multiple_of(1000))) }
                 Some((_, end_ms)) => { "≈\u{a0}" (self.until(end_ms)) }
                 None => "–",
             }
         }
     }
+}
+
+/// A clock shows only the seconds or minutes that are complete, as `console.js` does.
+fn describe_ticks(ms: u64) -> String {
+    let tick_ms = if ms < 3_600_000 { 1000 } else { 60_000 };
+    describe(ms - ms % tick_ms)
 }
 
 /// The wall time of this machine.

@@ -7,6 +7,7 @@ use baton_client::view::{
     Outline, OutlinedParam, OutlinedStep, PlanReadiness, PlanSummary, RunSummary, RunView,
 };
 use baton_client::{Client, Error, Filter};
+use baton_plan::duration::describe;
 use baton_plan::plan::Action;
 use futures::future::join_all;
 use maud::{Markup, html};
@@ -26,7 +27,7 @@ use super::track_record::TrackRecord;
 use crate::address;
 use crate::badge::summary_badge;
 use crate::dependencies::longest_path;
-use crate::format::{self, duration, optional_duration};
+use crate::format::{self, optional_duration};
 use crate::rendered_page::{Part, RenderedPage};
 
 const MAX_RUNS: u32 = 30;
@@ -178,7 +179,7 @@ impl Data {
                     @if let Some(text) = &plan.description { (text) br; }
                     "Version " (plan.plan_version) ", registered " (date_time(plan.registered_at)) ", " (format::count(plan.steps as usize, "step")) "."
                     @if let Some(owner) = &plan.owner { " Owner: " (owner) "." }
-                    @if let Some(ms) = plan.objective_ms { " Recovery time objective: " (duration(ms)) "." }
+                    @if let Some(ms) = plan.objective_ms { " Recovery time objective: " (describe(ms)) "." }
                 }
             }
         }
@@ -209,7 +210,7 @@ impl Data {
                 _ => group_node(at, members.iter().map(|step| steps[*step].name.as_str()).collect()),
             }
         });
-        let note = html! { small { "The thick line is the critical path" @if !durations.contains(&0) { ": an estimated " (duration(length_ms)) } "." } };
+        let note = html! { small { "The thick line is the critical path" @if !durations.contains(&0) { ": an estimated " (describe(length_ms)) } "." } };
         graph::render_card(&nodes, note)
     }
 
@@ -249,7 +250,7 @@ impl Data {
 }
 
 fn step_node(step: &OutlinedStep, child: Option<&String>) -> Node {
-    let estimate = step.estimate_ms.map(duration).unwrap_or_default();
+    let estimate = step.estimate_ms.map(describe).unwrap_or_default();
     // A box is too narrow for `${params.to}`.
     let region = step.region.as_deref().unwrap_or_default().replace("${params.", "${");
     Node {
@@ -352,9 +353,13 @@ mod tests {
         });
         let unready = Data { readiness, ..data(1, |_| Vec::new()) };
         let shown = unready.render(&FormOptions::default()).markup().0;
-        for text in
-            [">east<", ">no</span>", "orders: 1m34s", "fence: psql is missing", "<code>fix promote</code>"]
-        {
+        for text in [
+            ">east<",
+            ">no</span>",
+            "orders: 1 min 34 s",
+            "fence: psql is missing",
+            "<code>fix promote</code>",
+        ] {
             assert!(shown.contains(text), "{text}: {shown}");
         }
         assert!(page(1, |_| Vec::new()).contains("No result is recorded"));

@@ -1,11 +1,12 @@
 //! The forecast on the page of a plan, with the visitor's assumptions about its steps.
 
+use baton_plan::duration::describe;
 use maud::{Markup, html};
 
 use super::layout::Card;
 use crate::address;
 use crate::forecaster::{Forecaster, PlanForecast};
-use crate::format::{duration, duration_range};
+use crate::format::duration_range;
 use crate::text::prose;
 
 const MAX_STEPS: usize = 8;
@@ -45,7 +46,7 @@ pub(crate) async fn render(plan: &str, forecaster: &Forecaster, fields: &[(Strin
                 @for step in usual.steps.iter().take(MAX_STEPS) {
                     @let field = format!("step.{}", step.name);
                     label {
-                        span { (step.name) " " small { (duration(step.p50_ms)) ", on the critical path in " (step.decides) "\u{a0}% of runs" } }
+                        span { (step.name) " " small { (describe(step.p50_ms)) ", on the critical path in " (step.decides) "\u{a0}% of runs" } }
                         select name=(field) {
                             @for (value, text) in ASSUMPTIONS { option value=(value) selected[value == assumed(&field)] { (text) } }
                         }

@@ -1,10 +1,10 @@
 //! The data that a run has lost by promoting a copy.
 
 use baton_client::view::Promotion;
+use baton_plan::duration::describe;
 use maud::{Markup, html};
 
 use crate::badge::Badge;
-use crate::format::{duration, lag};
 
 /// Both bounds of the loss, each compared with the objective.
 pub(super) fn render(promotion: &Promotion) -> Markup {
@@ -21,10 +21,10 @@ pub(super) fn render(promotion: &Promotion) -> Markup {
 
 pub(super) fn render_loss(loss_ms: Option<u64>, objective_ms: Option<u64>) -> Markup {
     html! {
-        b class="amount" { @match loss_ms { None => "unknown", Some(0) => "none", Some(ms) => { "up to " (lag(ms)) } } } " "
+        b class="amount" { @match loss_ms { None => "unknown", Some(0) => "none", Some(ms) => { "up to " (describe(ms)) } } } " "
         @match loss_ms.zip(objective_ms) {
-            Some((ms, most_ms)) if ms <= most_ms => (Badge::new("done", "done", format!("objective {} met", duration(most_ms)))),
-            Some((_, most_ms)) => (Badge::new("bad", "risk", format!("objective {} missed", duration(most_ms)))),
+            Some((ms, most_ms)) if ms <= most_ms => (Badge::new("done", "done", format!("objective {} met", describe(most_ms)))),
+            Some((_, most_ms)) => (Badge::new("bad", "risk", format!("objective {} missed", describe(most_ms)))),
             None => {},
         }
     }

@@ -14,6 +14,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use baton_client::view::{Event, EventKind, RunView, StepStatus};
+use baton_plan::duration::describe;
 use maud::{Markup, html};
 use tokio::time::Instant;
 
@@ -188,7 +189,7 @@ fn render_head(run: &RunView, forms: &FormOptions) -> Markup {
                 @else if run.exceptions > 0 { " " (format::count(run.exceptions as usize, "optional step")) " failed." }
             }
             @if run.drill && run.has_ended() {
-                @let (verdict, why) = run.drill_verdict(format::duration);
+                @let (verdict, why) = run.drill_verdict(describe);
                 p { "Verdict: " (verdict_badge(verdict)) @if !why.is_empty() { ", " (prose(&why)) } }
             }
             @match &run.reason {
@@ -235,7 +236,7 @@ mod tests {
         run.remaining = Some(DurationRange { p50_ms: 420_000, p90_ms: 480_000 });
         let page = page(run);
         let above_graph = page.split("id=\"graph\"").next().unwrap();
-        assert!(above_graph.contains("7m") && !above_graph.contains("10m"), "{above_graph}");
+        assert!(above_graph.contains("7 min") && !above_graph.contains("10 min"), "{above_graph}");
         assert_eq!(above_graph.matches("<time").count(), 2, "the start and the expected end: {above_graph}");
     }
 
@@ -266,8 +267,8 @@ mod tests {
             let page = page(RunView { promotions: vec![moved], ..run(Vec::new()) });
             page.split("id=\"graph\"").next().unwrap().split(['<', '>']).step_by(2).collect::<String>()
         };
-        assert!(top(Some(41_500)).contains("Data loss: up to 2.5s objective 5s met"));
-        assert!(top(Some(41_500)).contains("until its fence: up to 41.5s objective 5s missed"));
+        assert!(top(Some(41_500)).contains("Data loss: up to 2.5 s objective 5 s met"));
+        assert!(top(Some(41_500)).contains("until its fence: up to 41.5 s objective 5 s missed"));
         assert!(top(None).contains("No fence of east") && !top(Some(2500)).contains("fence"));
     }
 }

@@ -1,6 +1,6 @@
 //! Converts times to positions in a picture. Pure.
 
-use crate::format::duration;
+use baton_plan::duration::describe;
 
 /// The time axis of a picture.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -62,7 +62,7 @@ impl Scale {
     /// The ticks with their labels.
     pub(super) fn ticks(self) -> impl Iterator<Item = (u64, String)> {
         (0..self.total_ms.div_ceil(self.tick_ms))
-            .map(move |at| (at * self.tick_ms, duration(at * self.tick_ms)))
+            .map(move |at| (at * self.tick_ms, describe(at * self.tick_ms)))
     }
 }
 
@@ -75,7 +75,7 @@ mod tests {
         let scale = Scale::with_room_for(400_000);
         assert_eq!(scale, Scale { total_ms: 480_000, tick_ms: 60_000 });
         let names: Vec<_> = scale.ticks().map(|(_, name)| name).collect();
-        assert_eq!(names, ["0s", "1m", "2m", "3m", "4m", "5m", "6m", "7m"]);
+        assert_eq!(names, ["0 s", "1 min", "2 min", "3 min", "4 min", "5 min", "6 min", "7 min"]);
         assert_eq!((scale.position(120_000), scale.length(0)), ("25%".to_owned(), "0.3%".to_owned()));
     }
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use baton_client::view::{Health, PlanReadiness, RegionList, RegionStatus, Service};
+use baton_plan::duration::describe;
 use baton_report::services::{Duty, describe_side, is_urgent, remedy};
 use maud::{Markup, html};
 
@@ -11,7 +12,7 @@ use super::page_clock::{PageClock, time};
 use super::readiness::check_button;
 use crate::address;
 use crate::badge::{Badge, duty_badge, glyph, health_badge, region_badge};
-use crate::format::{self, duration};
+use crate::format;
 use crate::rendered_page::Part;
 use crate::text::prose;
 
@@ -142,7 +143,7 @@ fn render_region(name: &str, services: &[Service], list: &RegionList) -> Markup 
         @if !recoveries.is_empty() && gone.is_none() {
             p class="counts" {
                 "If lost: " @for (readiness, count) in counts { (readiness.badge(&format!("{count} "))) " " }
-                @if let Some(ms) = recoveries.iter().filter_map(|one| one.p50_ms).max() { "longest\u{a0}" (duration(ms)) }
+                @if let Some(ms) = recoveries.iter().filter_map(|one| one.p50_ms).max() { "longest\u{a0}" (describe(ms)) }
             }
         }
     }

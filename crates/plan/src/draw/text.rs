@@ -13,7 +13,7 @@ impl Drawing<'_> {
         let levels = self.levels();
         let total_ms = self.graph.path_ms(&self.path);
         let path = match self.is_path_estimated {
-            true => format!("about {} along the critical path (◆)", duration::format(total_ms)),
+            true => format!("about {} along the critical path (◆)", duration::describe(total_ms)),
             false => "with the critical path of the run (◆)".to_owned(),
         };
         let mut text = format!(
@@ -41,7 +41,14 @@ impl Drawing<'_> {
         let step = &self.plan.steps[index];
         let status = self.status[index].clone().unwrap_or_default();
         let (action, holdings) = (action_label(step, self.plan), holdings_label(step, self.plan));
-        [step.name.clone(), status, action, region_label(step), duration::format(estimate_ms(step)), holdings]
+        [
+            step.name.clone(),
+            status,
+            action,
+            region_label(step),
+            duration::describe(estimate_ms(step)),
+            holdings,
+        ]
     }
 
     fn format_row(&self, index: StepIndex, columns: &[String; 6], widths: [usize; 6]) -> String {

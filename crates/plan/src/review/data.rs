@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::codes::{SLOW_COPY, UNREACHABLE, UNSYNCHRONIZED, risk};
 use super::{Finding, without_accepted};
 use crate::dataset::Dataset;
-use crate::duration::format;
+use crate::duration::{describe, format};
 use crate::nearest::suggestion;
 use crate::plan::{Plan, Step};
 
@@ -33,7 +33,7 @@ pub fn review_promotions(plan: &Plan, datasets: &[Dataset], source: &str) -> Vec
         let promotes = format!("the plan promotes the copy of `{}` in {region}", data.name);
         Some(match copy.every_ms.filter(|_| copy.by.is_periodic()) {
             Some(every_ms) => {
-                let (every, rpo) = (format(every_ms), format(rpo_ms));
+                let (every, rpo) = (describe(every_ms), describe(rpo_ms));
                 let message = format!("{promotes}, which is made every {every}, but the objective is {rpo}");
                 let help = "promote another copy, make this one more often, or raise `objectives.rpo`";
                 finding(SLOW_COPY, source, "data", message, help)
@@ -47,11 +47,13 @@ pub fn review_promotions(plan: &Plan, datasets: &[Dataset], source: &str) -> Vec
     let looser = plan.data.0.iter().filter_map(|data| {
         let dataset = datasets.iter().find(|dataset| dataset.about.name == data.name)?;
         let (own_ms, of_data_ms) = plan.rpo_ms.zip(dataset.rpo_ms).filter(|(own, of_data)| own > of_data)?;
-        let (own, of_data) = (format(own_ms), format(of_data_ms));
+        let (own, of_data) = (describe(own_ms), describe(of_data_ms));
         let message =
             format!("the plan accepts a loss of {own}, but the objective of `{}` is {of_data}", data.name);
-        let help =
-            format!("write `rpo: {of_data}`, because gates compare the loss with the plan's objective");
+        let help = format!(
+            "write `rpo: {}`, because gates compare the loss with the plan's objective",
+            format(of_data_ms)
+        );
         Some(finding(SLOW_COPY, source, "rpo", message, &help))
     });
     without_accepted(source, findings.chain(looser).chain(missing_copies(plan, datasets, source)).collect()).0

@@ -2,7 +2,7 @@
 
 use super::Reviewer;
 use super::codes::SLOW_JOIN;
-use crate::duration::format;
+use crate::duration::describe;
 use crate::graph::{Graph, estimate_ms};
 use crate::plan::{Action, Plan, Step, StepIndex};
 
@@ -66,7 +66,7 @@ fn report_slow_join(index: StepIndex, saving_ms: u64, reviewer: &mut Reviewer<'_
         step.name,
         reviewer.graph.dependents(index).len(),
         step.needs.len(),
-        format(saving_ms)
+        describe(saving_ms)
     );
     let help =
         format!("remove `{}`, and let each step after it need only those that it depends on", step.name);

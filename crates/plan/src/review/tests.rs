@@ -364,11 +364,11 @@ fn a_join_that_costs_time_says_how_much() {
         let checked = plan(&spec("", join));
         let said = checked.findings.iter().find(|finding| finding.code == "B303").unwrap();
         assert_eq!(said.step.as_deref(), Some("join"));
-        assert!(said.message.ends_with("costs up to 4m on the critical path"), "{}", said.message);
+        assert!(said.message.ends_with("costs up to 4 min on the critical path"), "{}", said.message);
     }
     // With another path of 13m, only two of the four minutes can be saved; with one of 16m, none.
     let said = render_findings(&spec("    - {name: other, wait: 13m}", "noop: {}"));
-    assert!(said.contains("costs up to 2m on the critical path"), "{said}");
+    assert!(said.contains("costs up to 2 min on the critical path"), "{said}");
     assert!(!render_findings(&spec("    - {name: other, wait: 16m}", "noop: {}")).contains("B303"));
     // A gate makes a decision, and a barrier for one of two steps does not wait for both.
     assert!(!render_findings(&spec("", "gate: run.drill")).contains("B303"));

@@ -56,8 +56,8 @@ impl Runbook {
             ("Version", version.map(|version| version.to_string())),
             ("Checksum", checksum),
             ("Owner", plan.owner.clone()),
-            ("Recovery time objective", plan.recovery.rto_ms().map(duration::format)),
-            ("Recovery point objective", plan.rpo_ms.map(duration::format)),
+            ("Recovery time objective", plan.recovery.rto_ms().map(duration::describe)),
+            ("Recovery point objective", plan.rpo_ms.map(duration::describe)),
             ("If a step fails", Some(policy(plan.on_failure).to_owned())),
         ];
         let param_rows = plan.params.iter().map(|param| {

@@ -141,7 +141,7 @@ impl Writer<'_> {
             lines.extend(self.work(undo, [UNDO, "After the undo, check that", "Caution with the undo"]));
             lines.extend(self.service_changes(true));
         }
-        lines.extend(step.estimate_ms.map(|ms| line("Takes about", duration::format(ms))));
+        lines.extend(step.estimate_ms.map(|ms| line("Takes about", duration::describe(ms))));
         let works = [work].into_iter().chain(step.undo.as_deref());
         let mut instruction = Instruction {
             number,
@@ -324,7 +324,7 @@ impl Writer<'_> {
     }
 
     fn action(&self, label: &'static str, work: &Work) -> Line {
-        let time = |stored| duration::format(self.plan.duration_ms(stored, self.scenario.params));
+        let time = |stored| duration::describe(self.plan.duration_ms(stored, self.scenario.params));
         let fill = |text| prose(&self.scenario.fill_in(self.step, text));
         let roles = |roles: &[String]| match roles {
             [] => String::new(),

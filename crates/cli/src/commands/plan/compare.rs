@@ -4,6 +4,7 @@ use baton_client::view::RunStatus;
 use baton_client::{Client, Filter, Search};
 use baton_forecast::{Setup, Tasks};
 use baton_plan::Plan;
+use baton_plan::duration::describe;
 use baton_report::{loss_ms, measures_loss};
 use serde::Serialize;
 
@@ -17,7 +18,7 @@ use crate::output::Data;
 use crate::plans::history::{past_run, summarize};
 use crate::plans::plan_file::load_plan;
 use crate::plans::service_defaults::cluster_of;
-use crate::render::{Table, or_dash, percent, span};
+use crate::render::{Table, or_dash, percent};
 
 const DRAWS: u32 = 500;
 const SEED: u64 = 1;
@@ -161,12 +162,12 @@ impl Data for Comparison {
     fn table(&self) -> String {
         Table::of(&self.plans)
             .column("PLAN", |line| &line.plan)
-            .column("WOULD TAKE", |line| span(line.p50_ms))
-            .column("90 % WITHIN", |line| span(line.p90_ms))
-            .column("OBJECTIVE", |line| or_dash(line.objective_ms.map(span)))
+            .column("WOULD TAKE", |line| describe(line.p50_ms))
+            .column("90 % WITHIN", |line| describe(line.p90_ms))
+            .column("OBJECTIVE", |line| or_dash(line.objective_ms.map(describe)))
             .column("MET", |line| or_dash(line.chance_met.map(percent)))
-            .column("DATA LOSS", |line| or_dash(line.data_loss_ms.map(span)))
-            .column("LOSS OBJECTIVE", |line| or_dash(line.rpo_ms.map(span)))
+            .column("DATA LOSS", |line| or_dash(line.data_loss_ms.map(describe)))
+            .column("LOSS OBJECTIVE", |line| or_dash(line.rpo_ms.map(describe)))
             .column("COST PER OUTAGE", |line| format_cost(line.cost_an_outage))
             .column("STANDBY PER YEAR", |line| format_cost(line.running_cost_a_year))
             .column("TOTAL PER YEAR", |line| format_cost(line.cost_a_year))

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use baton_plan::duration::describe;
 use serde::Serialize;
 
 use crate::arguments::point_in_time::parse_time_ago;
@@ -9,7 +10,7 @@ use crate::commands::flags::QueryArgs;
 use crate::failure::{Exit, Failure};
 use crate::output::{self, Data};
 use crate::plans::history::{Sample, samples};
-use crate::render::{Cell, Table, footprint, or_dash, span};
+use crate::render::{Cell, Table, footprint, or_dash};
 
 const CSV_HEADER: &str = "step,run,plan_version,drill,region,status,attempts,took_ms,ended_at,waited_ms,cpu_ms,\
     peak_memory_bytes,read_bytes,written_bytes,cpu_wait_ms,memory_wait_ms,disk_wait_ms";
@@ -94,8 +95,8 @@ impl Data for History {
     fn table(&self) -> String {
         let table = Table::of(&self.samples)
             .column("STEP", |sample| &sample.step)
-            .column("TOOK", |sample| span(sample.took_ms))
-            .column("WAITED", |sample| or_dash((sample.waited_ms > 0).then(|| span(sample.waited_ms))))
+            .column("TOOK", |sample| describe(sample.took_ms))
+            .column("WAITED", |sample| or_dash((sample.waited_ms > 0).then(|| describe(sample.waited_ms))))
             .column("STATUS", |sample| &sample.status)
             .column("ATTEMPTS", |sample| sample.attempts)
             .column("REGION", |sample| or_dash(sample.region.as_ref()))

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use baton_client::view::{Event, EventKind, RunView};
 use baton_client::{Client, Search, Start, StartOptions};
+use baton_plan::duration::describe;
 use baton_plan::plan::Setting;
 use baton_report::markdown::{escape_markdown, text};
 use tokio::time::{sleep, timeout};
@@ -27,7 +28,7 @@ use crate::practice::original::{Original, origin};
 use crate::practice::record::{ABANDONED, PeopleArgs, Record};
 use crate::practice::script::Script;
 use crate::practice::world::World;
-use crate::render::{advice, span};
+use crate::render::advice;
 
 const JOIN_TIMEOUT: Duration = Duration::from_secs(60);
 /// Lets consoles and waiting commands see the end of the run before the cluster stops.
@@ -121,7 +122,7 @@ pub(crate) async fn run(arguments: PracticeArgs) -> Result<Exit, Failure> {
         lock(&world).judge(&run.run, &events);
         for (operator, event, took_ms) in timed_decisions(&events) {
             deciders.insert(operator.clone());
-            let _ = writeln!(decisions, "- after {}: {}", span(took_ms), escape_markdown(&event.text));
+            let _ = writeln!(decisions, "- after {}: {}", describe(took_ms), escape_markdown(&event.text));
         }
     }
     let report = text(&baton_report::fetch_report(client, &run, false).await?.1);

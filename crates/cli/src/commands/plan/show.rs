@@ -2,6 +2,7 @@
 
 use std::fmt::Write;
 
+use baton_plan::duration::describe;
 use baton_plan::plan::{Action, Plan, RecoveredData, Step, Work};
 use baton_report::runbook::{Runbook, text};
 use serde::Serialize;
@@ -59,13 +60,12 @@ impl Data for PlanDetails {
                 let _ = write!(page, "\n{name:<10} {value}");
             }
         };
-        let written = baton_plan::duration::format;
         line("version", self.plan_version.map(|version| version.to_string()));
         line("owner", plan.owner.clone());
         line("about", plan.description.clone());
-        line("rto", plan.recovery.rto_ms().map(written));
+        line("rto", plan.recovery.rto_ms().map(describe));
         line("clock stops", plan.recovery.stop().map(|stop| plan.steps[stop].name.clone()));
-        line("rpo", plan.rpo_ms.map(written));
+        line("rpo", plan.rpo_ms.map(describe));
         let promotion = |data: &RecoveredData| match data.step {
             Some(step) => format!("{} (promoted by {})", data.name, plan.steps[step].name),
             None => format!("{} (moves when the plan succeeds)", data.name),
@@ -132,5 +132,5 @@ fn timeout(work: &Work) -> String {
         Action::Child(_) => Some(work.timeout_ms).filter(|ms| *ms < UNLIMITED_MS),
         _ => Some(work.timeout_ms),
     };
-    ms.map_or_else(|| "-".to_owned(), baton_plan::duration::format)
+    ms.map_or_else(|| "-".to_owned(), describe)
 }

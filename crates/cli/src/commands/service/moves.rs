@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use baton_client::view::{Mode, MoveList, MoveStatus};
 use baton_client::{Client, MoveOptions, Origin};
+use baton_plan::duration::describe;
 use clap::ArgGroup;
 use tokio::time::{Instant, sleep};
 
@@ -90,8 +91,7 @@ async fn confirm(client: &Client, mut options: MoveOptions, origin: &Origin) -> 
         let to = to.trim().to_lowercase();
         let sides = client.get_service(name, false).await?.service.sides;
         let loss_ms = sides.iter().find(|side| side.region == to).and_then(|side| side.loss_ms);
-        let loss = loss_ms
-            .map_or("an unknown time".to_owned(), |ms| format!("up to {}", baton_plan::duration::format(ms)));
+        let loss = loss_ms.map_or("an unknown time".to_owned(), |ms| format!("up to {}", describe(ms)));
         return prompt::confirm(
             &format!("{name} loses {loss} of writes. Type {to} to accept that:"),
             &to,
@@ -132,7 +132,7 @@ async fn follow(
         }
         let (counts, questions) = (format_move_counts(list), list.shared_questions().len());
         if format == Format::Table && counts != shown {
-            stderr::print_line(format!("{:>4}s  {counts}", began.elapsed().as_secs()));
+            stderr::print_line(format!("{:>11}  {counts}", describe(began.elapsed().as_secs() * 1000)));
             if questions > asked {
                 stderr::print_line(render_move_questions(list));
             }

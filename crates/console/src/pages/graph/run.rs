@@ -3,12 +3,13 @@
 use std::collections::{HashMap, HashSet};
 
 use baton_client::view::{RunView, StepKind, StepStatus, StepView};
+use baton_plan::duration::describe;
 
 use super::fold::{FoldInput, fold};
 use super::node::{CAPTION_CHARS, Node, Progress};
 use crate::address;
 use crate::badge::step_badge;
-use crate::format::{self, duration, join_with_dots};
+use crate::format::{self, join_with_dots};
 use crate::questions::needs_attention;
 
 /// The steps of the plan and of its child plans, and those in a fan-out that need attention.
@@ -115,7 +116,7 @@ fn step_node(run: &RunView, step: &StepView, progress: Option<Progress>) -> Node
 
 /// The status, followed by the duration and the region as far as they fit.
 fn caption(step: &StepView, status: String) -> String {
-    let took = (step.has_ended() && step.elapsed_ms > 0).then(|| duration(step.elapsed_ms));
+    let took = (step.has_ended() && step.elapsed_ms > 0).then(|| describe(step.elapsed_ms));
     let (timed, region) =
         (format!("{status} {}", took.unwrap_or_default()), step.region.as_deref().unwrap_or_default());
     let captions =

@@ -1,12 +1,12 @@
 //! The recovery clock: the time so far, the time left, and the objective.
 
 use baton_client::view::{StepView, Time};
+use baton_plan::duration::describe;
 use maud::{Markup, html};
 
 use super::context::Context;
 use crate::badge::objective_badge;
 use crate::forecast::wall_ms;
-use crate::format::duration;
 use crate::pages::page_clock::time;
 use crate::pages::scale::Scale;
 
@@ -18,8 +18,8 @@ pub(super) fn render(context: &Context<'_>) -> Markup {
         div class="clock" id="clock" {
             dl {
                 @if is_over {
-                    div class="main" { dt { (if run.recovery.over { "Recovery time" } else { "Ended without a recovery" }) } dd { (duration(run.recovery.elapsed_ms)) } }
-                    @if let Some(initial) = run.forecast { div { dt { "Forecast at the start" } dd { (duration(initial.p50_ms)) } } }
+                    div class="main" { dt { (if run.recovery.over { "Recovery time" } else { "Ended without a recovery" }) } dd { (describe(run.recovery.elapsed_ms)) } }
+                    @if let Some(initial) = run.forecast { div { dt { "Forecast at the start" } dd { (describe(initial.p50_ms)) } } }
                 } @else {
                     @if forecast.left_ms.is_some() {
                         div class="main" {
@@ -40,7 +40,7 @@ pub(super) fn render(context: &Context<'_>) -> Markup {
                             @else { "Objective, missed" }
                             @if let Some(status) = forecast.objective.filter(|_| !is_over) { " " (objective_badge(status)) }
                         }
-                        dd { (duration(objective_ms)) }
+                        dd { (describe(objective_ms)) }
                     }
                 }
             }

@@ -3,11 +3,12 @@
 use std::collections::HashMap;
 
 use baton_client::view::{Event, EventKind, RunStatus};
+use baton_plan::duration::describe;
 use maud::{Markup, html};
 
 use crate::address;
 use crate::badge::glyph;
-use crate::format::{count, duration};
+use crate::format::count;
 use crate::pages::layout::Card;
 use crate::pages::page_clock::time;
 use crate::rendered_page::{Part, rows_slot};
@@ -87,7 +88,7 @@ fn render_event(event: &Event, earlier: usize) -> Markup {
     let (class, name) = class_and_glyph(event);
     html! {
         span class={ "event " (class) @if is_decision(event) { " by-person" } } {
-            (time(event.at)) span class="at" { "+" (duration(event.elapsed_ms)) } (glyph(name))
+            (time(event.at)) span class="at" { "+" (describe(event.elapsed_ms)) } (glyph(name))
             span { (prose(&event.text)) @if earlier > 0 { " " small { (count(earlier + 1, "event")) } } }
         }
     }

@@ -1,12 +1,13 @@
 //! The timeline as an SVG file, for reports, tickets and reviews.
 
+use baton_plan::duration::describe;
 use maud::html;
 
 use super::context::Context;
 use super::timeline::listed_steps;
 use crate::badge::step_badge;
 use crate::forecast::offset_ms;
-use crate::format::{self, duration};
+use crate::format;
 use crate::pages::svg;
 use crate::text::replace_controls;
 
@@ -43,7 +44,7 @@ pub(super) fn render(context: &Context<'_>) -> String {
                     text x=(status_x) y="17" { (badge.word) }
                     @if let Some(from_ms) = step.started_at.map(|at| offset_ms(run, at)) {
                         rect class="bar" x=(x(from_ms)) y="8" height="10" width=((x(from_ms + step.elapsed_ms) - x(from_ms)).max(2)) {}
-                        text x=(width - 8) y="17" text-anchor="end" { (duration(step.elapsed_ms)) }
+                        text x=(width - 8) y="17" text-anchor="end" { (describe(step.elapsed_ms)) }
                     }
                 }
             }

@@ -1,13 +1,14 @@
 //! The details of one step.
 
 use baton_client::view::{AttemptView, Direction, Outcome, RunView, StepKind, StepStatus, StepView};
+use baton_plan::duration::describe;
 use maud::{Markup, html};
 
 use super::context::Context;
 use super::decisions;
 use crate::address;
 use crate::badge::{Badge, step_badge};
-use crate::format::{duration, duration_range};
+use crate::format::duration_range;
 use crate::pages::page_clock::PageClock;
 use crate::pages::runs::run_link;
 use crate::questions::needs_attention;
@@ -41,7 +42,7 @@ pub(super) fn render(context: &Context<'_>, step: &StepView) -> Markup {
                 h2 id="step-title" { span class="hide" { "Step " } (step.step) }
                 span {
                     (step_badge(step))
-                    @if let Some(from) = step.started_at { @if step.has_ended() { " after " (duration(step.elapsed_ms)) } @else { ", started " (clock.since(from)) " ago" } }
+                    @if let Some(from) = step.started_at { @if step.has_ended() { " after " (describe(step.elapsed_ms)) } @else { ", started " (clock.since(from)) " ago" } }
                 }
             }
             dl class="pairs" {
@@ -57,7 +58,7 @@ pub(super) fn render(context: &Context<'_>, step: &StepView) -> Markup {
                 @if !needed_by.is_empty() { dt { "Needed by" } dd { (links(run, &needed_by)) } }
                 @match (step.usual, step.estimate_ms) {
                     (Some(usual), _) => { dt { "Earlier runs" } dd { (duration_range(usual.p50_ms, usual.p90_ms)) } },
-                    (None, Some(estimate_ms)) => { dt { "Estimate" } dd { (duration(estimate_ms)) } },
+                    (None, Some(estimate_ms)) => { dt { "Estimate" } dd { (describe(estimate_ms)) } },
                     (None, None) => {},
                 }
                 @if !step.locks.is_empty() { dt { "Locks" } dd { (step.locks.join(", ")) } }
@@ -105,7 +106,7 @@ fn render_attempts(attempts: &[AttemptView], clock: PageClock) -> Markup {
             @for attempt in attempts.iter().rev() {
                 li {
                     b { (if attempt.direction() == Direction::Undo { "Undo attempt " } else { "Attempt " }) (attempt.attempt) } " " (attempt_badge(attempt)) " "
-                    @match attempt.started_at { Some(from) if attempt.ended_at.is_none() => { "for " (clock.since(from)) }, _ => { "after " (duration(attempt.elapsed_ms)) } }
+                    @match attempt.started_at { Some(from) if attempt.ended_at.is_none() => { "for " (clock.since(from)) }, _ => { "after " (describe(attempt.elapsed_ms)) } }
                     @if let Some(reason) = &attempt.reason { p { (prose(reason)) } }
                     p { small { @if let Some(agent) = &attempt.agent { "Agent " (agent) ", " } "fencing token " (attempt.token) } }
                 }

@@ -3,13 +3,14 @@
 use std::collections::HashMap;
 
 use baton_client::view::{RunView, StepStatus, StepView};
+use baton_plan::duration::describe;
 use maud::{Markup, html};
 
 use super::context::Context;
 use crate::address;
 use crate::badge::{glyph, step_badge};
 use crate::forecast::{Span, StepSpans, forecast_steps, offset_ms, usual_ms, wall_ms};
-use crate::format::{self, duration};
+use crate::format;
 use crate::pages::graph::{Progress, group_progress, shown_steps};
 use crate::pages::layout::Card;
 use crate::pages::scale::Scale;
@@ -48,7 +49,7 @@ pub(super) fn render(context: &Context<'_>) -> Part {
                 svg class="track" {
                     @for (ms, label) in scale.ticks() { text x=(scale.position(ms)) y="30" text-anchor=(if ms == 0 { "start" } else { "middle" }) { (label) } }
                     @if let Some(ms) = context.visible_objective_ms() {
-                        text x=(scale.position(ms)) y="12" text-anchor=(if 2 * ms < scale.total_ms { "start" } else { "end" }) { "objective " (duration(ms)) }
+                        text x=(scale.position(ms)) y="12" text-anchor=(if 2 * ms < scale.total_ms { "start" } else { "end" }) { "objective " (describe(ms)) }
                     }
                 }
                 small class="took" { "Duration" }
@@ -111,10 +112,10 @@ fn render_line(context: &Context<'_>, step: &StepView, progress: Option<&Progres
                 span class="took" {
                     @match step.started_at {
                         Some(from) if !step.has_ended() => (context.clock.since(from)),
-                        Some(_) => (duration(step.elapsed_ms)),
-                        None => @if let Some(ms) = usual_ms(step).filter(|_| !step.has_ended()) { "≈ " (duration(ms)) },
+                        Some(_) => (describe(step.elapsed_ms)),
+                        None => @if let Some(ms) = usual_ms(step).filter(|_| !step.has_ended()) { "≈ " (describe(ms)) },
                     }
-                    @if let Some(ms) = delay_ms.filter(|ms| *ms >= MIN_DELAY_MS) { " " small title="Longer than usual" { "+" (duration(ms)) } }
+                    @if let Some(ms) = delay_ms.filter(|ms| *ms >= MIN_DELAY_MS) { " " small title="Longer than usual" { "+" (describe(ms)) } }
                 }
             }
         }

@@ -1,11 +1,12 @@
 //! The availability of a service as a strip, and each outage with its receipt and plot.
 
 use baton_client::view::{Availability, Outage, Service, Time};
+use baton_plan::duration::describe;
 use baton_report::{format_availability, format_receipt};
 use maud::{Markup, html};
 
 use crate::address;
-use crate::format::{self, duration};
+use crate::format;
 use crate::pages::layout::Card;
 use crate::pages::page_clock::date_time;
 use crate::pages::scale::Scale;
@@ -51,13 +52,13 @@ fn end_ms(outage: &Outage) -> i64 {
 fn render_strip(Availability { since, watched_ms, .. }: Availability, outages: &[Outage]) -> Markup {
     let spans = Vec::from_iter(outages.iter().map(|outage| (outage.began_at.as_ms(), end_ms(outage))));
     let (cell_ms, cells) = cells(since.as_ms(), since.as_ms().saturating_add_unsigned(watched_ms), &spans);
-    let length = |cells: i64| duration((cell_ms * cells).unsigned_abs());
+    let length = |cells: i64| describe((cell_ms * cells).unsigned_abs());
     html! {
         div class="strip" role="img" aria-label="Availability over time" {
             @for cell in cells { @match cell {
                 None => i {},
                 Some(0) => i class="done" {},
-                Some(ms) => i class="bad" title={ "Down for " (duration(ms)) } {},
+                Some(ms) => i class="bad" title={ "Down for " (describe(ms)) } {},
             } }
         }
         p class="ends" { small { (length(CELLS)) " ago" } small { "one bar is " (length(1)) } small { "now" } }
@@ -67,7 +68,7 @@ fn render_strip(Availability { since, watched_ms, .. }: Availability, outages: &
 fn render_outage(outage: &Outage) -> Markup {
     html! {
         li {
-            p { b { (date_time(Some(outage.began_at))) ", " (duration(outage.lasted_ms)) @if outage.ended_at.is_none() { " so far" } } ": " (prose(&outage.cause)) }
+            p { b { (date_time(Some(outage.began_at))) ", " (describe(outage.lasted_ms)) @if outage.ended_at.is_none() { " so far" } } ": " (prose(&outage.cause)) }
             p { (format::sentence(&format_receipt(outage))) @for run in &outage.runs[outage.runs.len().saturating_sub(MAX_RUNS)..] { " " a href=(address::run(run)) { (run) } } }
             (render_plot(outage))
         }

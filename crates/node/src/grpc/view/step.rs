@@ -128,7 +128,7 @@ fn overdue_hint(state: &State, run: &Run, index: StepIndex, now_ms: u64) -> Opti
     let late_ms = now_ms.saturating_sub(due_ms) / 1000 * 1000;
     let is_live = state.agents.by_name.get(agent).is_some_and(|agent| agent.live);
     (is_live && timeout_ms > 0 && late_ms > OVERDUE_MS).then(|| {
-        let late = baton_plan::duration::format(late_ms);
+        let late = baton_plan::duration::describe(late_ms);
         format!(
             "{agent} is connected, but has reported no result {late} after the timeout. The step may be done. Check that agent's disk and log. If you stop the agent, it counts as lost, and `baton run show {}` says how",
             run.id

@@ -126,7 +126,7 @@ fn an_attempt_that_its_agent_does_not_end_says_so() {
     world.index += 1;
     let told = reason(&world);
     assert!(
-        told.starts_with("west-1 is connected, but has reported no result 6s after the timeout"),
+        told.starts_with("west-1 is connected, but has reported no result 6 s after the timeout"),
         "{told}"
     );
     assert!(told.contains("`baton run show p-1`"), "{told}");

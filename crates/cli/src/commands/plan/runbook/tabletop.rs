@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use std::io::BufRead;
 use std::time::{Duration, Instant};
 
+use baton_plan::duration::describe;
 use baton_report::markdown::escape_markdown;
 use baton_report::runbook::{FINALLY, Instruction, text};
 
@@ -15,7 +16,7 @@ use crate::failure::{Exit, Failure, io};
 use crate::output::{self, Format, stderr};
 use crate::plans::plan_file::load_plan;
 use crate::practice::record::{ABANDONED, PeopleArgs, Record};
-use crate::render::{join_or_dash, or_dash, span};
+use crate::render::{join_or_dash, or_dash};
 
 /// Flags of `baton plan tabletop`.
 #[derive(Debug, clap::Args)]
@@ -89,7 +90,7 @@ pub(crate) async fn run(mut arguments: TabletopArgs) -> Result<Exit, Failure> {
 
 fn report(plan: &str, people: Vec<String>, steps: &[&Instruction], discussions: &[Discussion]) -> String {
     let ms = |took: Duration| u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
-    let all = span(ms(discussions.iter().map(|step| step.took).sum()));
+    let all = describe(ms(discussions.iter().map(|step| step.took).sum()));
     let (name, done, of) = (escape_markdown(plan), discussions.len(), steps.len());
     let result = if done < of { ABANDONED.to_owned() } else { format!("{done} of {of} steps") };
     let record = Record::today("tabletop", plan, people, &result).render(&[]);
@@ -99,8 +100,8 @@ fn report(plan: &str, people: Vec<String>, steps: &[&Instruction], discussions: 
     );
     for (step, discussion) in steps.iter().zip(discussions) {
         let open = escape_markdown(&join_or_dash(&discussion.open, "; "));
-        let (name, took) = (escape_markdown(&step.name), span(ms(discussion.took)));
-        let _ = writeln!(page, "| {name} | {took} | {} | {open} |", or_dash(step.estimate_ms.map(span)));
+        let (name, took) = (escape_markdown(&step.name), describe(ms(discussion.took)));
+        let _ = writeln!(page, "| {name} | {took} | {} | {open} |", or_dash(step.estimate_ms.map(describe)));
     }
     for step in steps.iter().skip(done) {
         let _ = writeln!(page, "| {} | not reached | | |", escape_markdown(&step.name));
@@ -128,7 +129,7 @@ mod tests {
             &discussions,
         );
         assert!(text.contains("| people | ana |\n| result | abandoned |"), "{text}");
-        assert!(text.contains("1 of 2 steps were talked through in 1m01s"), "{text}");
-        assert!(text.contains("| a | 1m01s | - | whose number \\| key? |\n| b | not reached"), "{text}");
+        assert!(text.contains("1 of 2 steps were talked through in 1 min 1 s"), "{text}");
+        assert!(text.contains("| a | 1 min 1 s | - | whose number \\| key? |\n| b | not reached"), "{text}");
     }
 }
