@@ -163,7 +163,7 @@ pub struct Report {
     pub probe: bool,
     pub outcome: Outcome,
     pub exit_code: Option<i32>,
-    /// For people: "timed out after 20s".
+    /// For people: "timed out after 20 s".
     pub reason: String,
     pub outputs: BTreeMap<String, String>,
     /// The end of each stream, limited in size.

@@ -78,7 +78,7 @@ fn step_outcome(ended: &ActionEnd, of: &Assignment) -> (Outcome, Option<i32>, St
         }
         // Up to cluster version 3, the engine recognizes a timeout by the first two words.
         ActionEnd::TimedOut { note } => {
-            (cut_short, None, format!("timed out after {}{note}", duration::format(of.timeout_ms)))
+            (cut_short, None, format!("timed out after {}{note}", duration::describe(of.timeout_ms)))
         }
         ActionEnd::Stopped { reason } => (cut_short, None, format!("stopped: {reason}")),
         ActionEnd::Released { reason } => (Outcome::Succeeded, None, reason.clone()),
@@ -157,14 +157,14 @@ mod tests {
     fn reasons_are_readable() {
         let reason = |ended| conclude(&ended, &assignment(false, false)).2;
         let note = "; so far nothing".to_owned();
-        assert_eq!(reason(ActionEnd::TimedOut { note }), "timed out after 20s; so far nothing");
+        assert_eq!(reason(ActionEnd::TimedOut { note }), "timed out after 20 s; so far nothing");
         assert_eq!(reason(ActionEnd::Signalled(9)), "killed by signal 9 (SIGKILL), which Baton did not send");
         assert_eq!(reason(ActionEnd::Exited(3)), "exited with 3");
     }
 
     #[test]
     fn durations_read_as_in_a_plan() {
-        for (timeout_ms, text) in [(0, "0s"), (250, "250ms"), (20_000, "20s"), (5_400_000, "1h30m")] {
+        for (timeout_ms, text) in [(0, "0 s"), (250, "250 ms"), (20_000, "20 s"), (5_400_000, "1 h 30 min")] {
             let of = Assignment { timeout_ms, ..assignment(false, false) };
             let (_, _, reason) = conclude(&ActionEnd::TimedOut { note: String::new() }, &of);
             assert_eq!(reason, format!("timed out after {text}"));

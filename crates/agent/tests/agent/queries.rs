@@ -50,7 +50,7 @@ async fn a_query_has_outputs_secrets_and_a_timeout_and_leaves_nothing() {
     assert_eq!((answer.exit_code, answer.message.as_str()), (Some(4), "*** is refused"));
 
     let answer = query(&bench, shell("sleep 600"), "ask", 100).await;
-    assert_eq!((answer.outcome(), answer.message.as_str()), (Outcome::Unknown, "timed out after 100ms"));
+    assert_eq!((answer.outcome(), answer.message.as_str()), (Outcome::Unknown, "timed out after 100 ms"));
 
     // A query of a lost session may still be running.
     let left = || fs::read_dir(bench.data_dir().join("queries")).unwrap().count();

@@ -18,7 +18,7 @@ async fn a_timeout_ends_the_whole_tree() {
             .execute(Assignment { timeout_ms: 3000, idempotent, ..bench.script(token, IGNORES_SIGTERM) })
             .await;
         report.assert_outcome(outcome);
-        assert_eq!(report.reason, "timed out after 3s");
+        assert_eq!(report.reason, "timed out after 3 s");
         let (pid, grandchild) = (bench.wait_for_pid("pid").await, bench.wait_for_pid("grandchild").await);
         assert!(!is_alive(pid) && !is_alive(grandchild));
         bench.remove("pid");
@@ -41,7 +41,7 @@ async fn a_wait_that_times_out_reports_the_last_answer() {
     let bench = Bench::start().await;
     let report = bench.execute(Assignment { timeout_ms: 3000, ..bench.wait(7, "exit 4") }).await;
     report.assert_outcome(Outcome::Failed);
-    assert_eq!(report.reason, "timed out after 3s, and the last answer was exit 4");
+    assert_eq!(report.reason, "timed out after 3 s, and the last answer was exit 4");
     assert_eq!(report.cause(), Cause::TimedOut);
 }
 

@@ -75,7 +75,7 @@ fn a_fault_needs_a_drill_and_the_permission_of_its_host() {
     assert!(refusal.contains("this host does not permit the fault `load`"), "{refusal}");
 
     cluster.restart_agent("west-1", &["--faults", "load"]);
-    assert_eq!(drill(&cluster, "succeeded"), "its time of 200ms is over");
+    assert_eq!(drill(&cluster, "succeeded"), "its time of 200 ms is over");
     let real = cluster.run(&plan);
     cluster.wait_for_step(&real, "load", "skipped");
 }

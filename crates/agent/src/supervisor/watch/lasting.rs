@@ -36,7 +36,7 @@ impl Watch {
                 ActionEnd::TimedOut { note: ", before it wrote `ready=true` to BATON_OUTPUT".into() }
             }
             ActionEnd::TimedOut { .. } => {
-                let lasts = duration::format(self.assignment.action.lasts_ms().unwrap_or_default());
+                let lasts = duration::describe(self.assignment.action.lasts_ms().unwrap_or_default());
                 ActionEnd::Released { reason: format!("its time of {lasts} is over") }
             }
             ActionEnd::Stopped { reason } if self.is_ready && self.attempt.stop_reason().is_some() => {
