@@ -1,6 +1,7 @@
 //! Durations in the format of Go: `500ms`, `90s`, `15m`, `1h30m`. Text for people has [`describe`].
 
 use crate::fault::{Fault, shortened};
+use crate::since::Rules;
 
 const UNITS: [(&str, u64); 4] = [("ms", 1), ("s", 1000), ("m", 60_000), ("h", 3_600_000)];
 
@@ -66,6 +67,13 @@ pub fn describe(ms: u64) -> String {
     }
 }
 
+impl Rules {
+    /// [`describe`] for a text that the engine stores or replies. Older cluster versions have the format of files.
+    pub fn describe_duration(self, ms: u64) -> String {
+        if self.describes_durations() { describe(ms) } else { format(ms) }
+    }
+}
+
 #[doc(hidden)]
 #[deprecated(note = "use `format`")]
 pub fn written(ms: u64) -> String {
@@ -74,7 +82,7 @@ pub fn written(ms: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{describe, format, parse};
+    use super::{Rules, describe, format, parse};
 
     #[test]
     fn durations() {
@@ -98,5 +106,10 @@ mod tests {
         assert_eq!([59_900, 59_901, 64_001].map(describe), ["59.9 s", "1 min", "1 min 5 s"]);
         assert_eq!([3_599_001, 3_600_001, 90_000_000].map(describe), ["1 h", "1 h 1 min", "25 h"]);
         assert_eq!(describe(u64::MAX), "5124095576030 h 26 min");
+    }
+
+    #[test]
+    fn stored_text_changes_with_cluster_version_7() {
+        assert_eq!([6, 7].map(|version| Rules::of(version).describe_duration(6900)), ["6s900ms", "6.9 s"]);
     }
 }

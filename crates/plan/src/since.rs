@@ -325,4 +325,6 @@ changes! {
     ONE_HOST = 7 => binds_hosts;
     /// The time in which Baton cannot tell whether a service serves is recorded.
     UNMEASURED_TIME = 7 => records_unmeasured_time;
+    /// Stored sentences have durations in the format for people.
+    DESCRIBED_DURATIONS = 7 => describes_durations;
 }
