@@ -38,15 +38,20 @@ impl Lock {
     }
 
     /// The same, with how long it has been held.
-    pub fn text_with_age(&self, name: &str, now_ms: u64) -> String {
-        format!("{} for {}", self.text(name), format_age(now_ms.saturating_sub(self.since.stamp.time_ms)))
+    pub fn text_with_age(&self, rules: Rules, name: &str, now_ms: u64) -> String {
+        format!(
+            "{} for {}",
+            self.text(name),
+            format_age(rules, now_ms.saturating_sub(self.since.stamp.time_ms))
+        )
     }
 }
 
 /// A duration for people, in its two largest units.
-pub(crate) fn format_age(ms: u64) -> String {
+pub(crate) fn format_age(rules: Rules, ms: u64) -> String {
     let seconds = ms / 1000;
     match seconds {
+        _ if rules.describes_durations() => rules.describe_duration(seconds * 1000),
         0..60 => format!("{seconds}s"),
         60..3600 => format!("{}m{}s", seconds / 60, seconds % 60),
         _ => format!("{}h{}m", seconds / 3600, seconds / 60 % 60),

@@ -241,7 +241,7 @@ fn a_step_of_the_lost_region_waits_for_a_person_unless_something_isolates_it() {
 fn the_time_counts_with_a_step_in_the_isolated_region() {
     let slow = "\n    - {name: slow, needs: [off], region: east, idempotent: true, estimate: 1h, timeout: 3h, command: [slow]}";
     let result = Cluster::new(NEWEST).judge(&format!("{ISOLATE}{slow}"));
-    let expected = "-: it would take longer than its objective of 1m; baton plan simulate shop --what-if region.east=lost";
+    let expected = "-: it would take longer than its objective of 1 min; baton plan simulate shop --what-if region.east=lost";
     assert_eq!(problems(&result), [expected]);
 }
 
@@ -455,7 +455,7 @@ fn agents_capacity_child_plans_and_the_objective_count() {
     ];
     assert_eq!(problems(&survey.judge(pass, None, 1)), expected);
     let slow = cluster.survey(PROMOTE).judge(pass, outlook(61_000), 1);
-    let expected = "-: it would take longer than its objective of 1m; baton plan simulate shop --what-if region.east=lost";
+    let expected = "-: it would take longer than its objective of 1 min; baton plan simulate shop --what-if region.east=lost";
     assert_eq!(problems(&slow), [expected]);
 }
 

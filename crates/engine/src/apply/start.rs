@@ -253,11 +253,12 @@ impl State {
             None => drop(self.locks.take(&run.locks, &owner, None, at)),
             Some((name, lock)) if queue => {
                 run.queued = true;
-                let reason = format!("it waits: {}", lock.text_with_age(name, at.stamp.time_ms));
+                let reason =
+                    format!("it waits: {}", lock.text_with_age(self.rules(), name, at.stamp.time_ms));
                 run.record(at, Event::RunQueued { reason }, self.rules());
             }
             Some((name, lock)) => {
-                let holder = lock.text_with_age(name, at.stamp.time_ms);
+                let holder = lock.text_with_age(self.rules(), name, at.stamp.time_ms);
                 let run = &lock.owner.run;
                 let way_out = if self.runs.get(run).is_some_and(|run| run.needs_operator_under(self.rules()))
                 {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use baton_plan::automation::{Trigger, When};
-use baton_plan::duration::format;
+use baton_plan::duration::describe;
 
 use crate::automations::state::{REGION_SILENT, ReceivedSignal, matches_signal};
 use crate::log::ALERTMANAGER;
@@ -37,7 +37,7 @@ pub fn would_fire<'a>(
         let result = if let Err(label) = params {
             FiringResult::Held(format!("the signal has no label `{label}`"))
         } else if begun().rfind(is_alike).is_some_and(|last| ago(&last) < trigger.hold.after_ms) {
-            let after = format(trigger.hold.after_ms);
+            let after = describe(trigger.hold.after_ms);
             FiringResult::Held(format!("it would have started a run less than {after} before"))
         } else if begun().filter(|firing| ago(firing) < DAY_MS).count() >= trigger.hold.per_day as usize {
             let per_day = trigger.hold.per_day;

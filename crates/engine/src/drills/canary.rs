@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use baton_plan::canary::Canary;
-use baton_plan::duration::format;
+use baton_plan::since::Rules;
 use serde::{Deserialize, Serialize};
 
 use crate::clients::Trace;
@@ -80,6 +80,7 @@ impl DrillCanary {
         (began_ms, ended_ms): (u64, u64),
         now_ms: u64,
         is_late: bool,
+        rules: Rules,
     ) -> Option<Finding> {
         let mut traces = self.traces.iter();
         if let Some((sender, _)) =
@@ -90,7 +91,7 @@ impl DrillCanary {
             )));
         }
         Some(match self.laggard(ended_ms + SETTLE_MS) {
-            None => self.judge_objectives(),
+            None => self.judge_objectives(rules),
             Some(_) if !is_late => return None,
             Some((sender, Some(trace))) if now_ms < trace.at.time_ms + REPORT_TIMEOUT_MS => {
                 Finding::Missed(format!(
@@ -104,7 +105,7 @@ impl DrillCanary {
         })
     }
 
-    fn judge_objectives(&self) -> Finding {
+    fn judge_objectives(&self, rules: Rules) -> Finding {
         let (Figures { gap_ms, overlap_ms, acknowledged, missing }, wanted) =
             (self.figures(), self.file.objectives);
         let has_succeeded = |target: &str| {
@@ -117,18 +118,22 @@ impl DrillCanary {
         let overlap = match overlap_ms {
             0 if !idle.is_empty() => format!("no two targets succeeded together, and {idle} never succeeded"),
             0 => "no two targets succeeded together".to_owned(),
-            ms => format!("several targets succeeded together for {}", format(ms)),
+            ms => format!("several targets succeeded together for {}", rules.describe_duration(ms)),
         };
-        let limit = |value: u64, most: Option<u64>, text: fn(u64) -> String| {
-            most.filter(|most| value > *most).map(text)
+        let limit = |value: u64, most: Option<u64>, text: fn(Rules, u64) -> String| {
+            most.filter(|most| value > *most).map(|most| text(rules, most))
         };
         let facts = [
-            Some((format!("the longest gap was {}", format(gap_ms)), limit(gap_ms, wanted.gap_ms, format))),
+            Some((
+                format!("the longest gap was {}", rules.describe_duration(gap_ms)),
+                limit(gap_ms, wanted.gap_ms, Rules::describe_duration),
+            )),
             missing.map(|missing| {
                 let text = format!("{missing} of {acknowledged} acknowledged writes are missing");
-                (text, limit(missing, wanted.lost_writes, |most| most.to_string()))
+                (text, limit(missing, wanted.lost_writes, |_, most| most.to_string()))
             }),
-            (self.file.targets.len() > 1).then(|| (overlap, limit(overlap_ms, wanted.overlap_ms, format))),
+            (self.file.targets.len() > 1)
+                .then(|| (overlap, limit(overlap_ms, wanted.overlap_ms, Rules::describe_duration))),
         ];
         let is_missed = facts.iter().flatten().any(|(_, objective)| objective.is_some());
         let texts = facts.into_iter().flatten().map(|(fact, objective)| match objective {

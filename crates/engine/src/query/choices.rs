@@ -202,7 +202,7 @@ impl StepAdvisor<'_> {
     fn describe_attempt(&self) -> String {
         let Some(attempt) = self.step().attempt() else { return String::new() };
         let agent = &attempt.instance.agent;
-        let ago = |ms: u64| format_age(self.now_ms.saturating_sub(ms));
+        let ago = |ms: u64| format_age(self.state.rules(), self.now_ms.saturating_sub(ms));
         let began = match attempt.begun {
             Some(at) => format!("began {} ago", ago(at.stamp.time_ms)),
             None => "never began".into(),
@@ -423,7 +423,10 @@ impl StepAdvisor<'_> {
         let Some(Reason::ServiceLimit(warning)) = self.warning() else { return None };
         let loss = warning.loss()?;
         let figure = self.state.records().loss_ms(&loss.data, &warning.region, loss.is_revoked).map(|ms| {
-            format!(" It would lose up to {} now.", baton_plan::duration::format(ms.next_multiple_of(1000)))
+            format!(
+                " It would lose up to {} now.",
+                self.state.rules().describe_duration(ms.next_multiple_of(1000))
+            )
         });
         Some(format!(".{} The step begins by itself if the copy catches up.", figure.unwrap_or_default()))
     }
@@ -457,7 +460,10 @@ impl StepAdvisor<'_> {
             return (question, choices);
         }
         let until = self.step().deadline_ms.map(|deadline_ms| {
-            format!(" It times out in {}.", format_age(deadline_ms.saturating_sub(self.now_ms)))
+            format!(
+                " It times out in {}.",
+                format_age(self.state.rules(), deadline_ms.saturating_sub(self.now_ms))
+            )
         });
         let until = until.unwrap_or_default();
         let (known, yes, agreed, declined) = match &self.work().action {
@@ -512,7 +518,7 @@ impl StepAdvisor<'_> {
             let (name, (dataset, known)) = (&data.name, state.dataset(&data.name)?);
             let to = dataset.target(&known.home, plan, data.step, &run.frames[origin.frame].params)?;
             let ms = state.loss_if_writing_ms(&run.id, name, &to, Stamp { time_ms: now_ms, wall_ms })?;
-            let loss = baton_plan::duration::format(ms.next_multiple_of(1000));
+            let loss = self.state.rules().describe_duration(ms.next_multiple_of(1000));
             Some(format!(
                 "If {} has kept writing until now, {to} would lose up to {loss} of {name}.",
                 known.home

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::dataset::{Dataset, RecoveredData};
-use baton_plan::duration::format;
 use baton_plan::params::is_in_site;
 use baton_plan::plan::Plan;
 
@@ -153,7 +152,10 @@ impl State {
                 let what = format!("the copy of {name} in {region} would be lost with its region");
                 risk.problems.push(CopyProblem { what, next });
             } else if let Some(ms) = missed.filter(|_| status.problems.is_empty()) {
-                let what = format!("the copy of {name} in {region} would lose more than {}", format(ms));
+                let what = format!(
+                    "the copy of {name} in {region} would lose more than {}",
+                    self.rules().describe_duration(ms)
+                );
                 risk.problems.push(CopyProblem { what, next });
             }
             risk.problems.extend(status.problems);

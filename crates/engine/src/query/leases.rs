@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use baton_lease::{Coverage, Fault, Grant, Health, Lease, Observation, Promises, Side, Status};
-use baton_plan::duration::format;
+use baton_plan::duration::describe;
 use baton_plan::plan::LeaseChange;
 
 use crate::command::Command;
@@ -51,7 +51,7 @@ impl State {
             (Grant::Released, _) => "being removed".to_owned(),
             (Grant::Revoked, _) => format!("revoked from {holder}"),
             _ if lease.health(permit.holder) == Health::RunOut => format!("has run out in {holder}"),
-            (_, Some(ms)) => format!("held by {holder}, for {} at a time", format(ms)),
+            (_, Some(ms)) => format!("held by {holder}, for {} at a time", describe(ms)),
             (_, None) if let [other] = Vec::from_iter(permit.others().iter())[..] => {
                 format!("held by {holder}, untimed until {} can take over", lease.regions()[other])
             }

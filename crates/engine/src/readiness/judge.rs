@@ -77,7 +77,7 @@ impl Survey {
             warnings.push(Problem::new(what, self.simulate_command()));
         }
         if let (Some(outlook), Some(objective_ms)) = (outlook, self.version.plan.recovery.rto_ms()) {
-            let objective = duration::format(objective_ms);
+            let objective = duration::describe(objective_ms);
             let next = self.simulate_command();
             if outlook.work_ms > objective_ms {
                 let what = format!("it would take longer than its objective of {objective}");

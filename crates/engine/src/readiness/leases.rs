@@ -53,8 +53,8 @@ impl Survey {
                 let what = format!(
                     "a side that is cut off writes until its lease ends, so {} could lose {}, and the objective is {}",
                     copy.dataset.about.name,
-                    format(worst_ms),
-                    format(rpo_ms)
+                    state.rules().describe_duration(worst_ms),
+                    state.rules().describe_duration(rpo_ms)
                 );
                 self.problems.push(Problem::new(what, show.clone()));
             }

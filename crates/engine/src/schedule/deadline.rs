@@ -1,6 +1,5 @@
 //! Deadlines: the time for all attempts of a step together, with the pauses between them.
 
-use baton_plan::duration::format;
 use baton_plan::plan::StepIndex;
 
 use crate::log::Direction;
@@ -26,7 +25,7 @@ impl Transition<'_> {
             return false;
         }
         let stored = self.step(index).deadline_ms.0.unwrap_or_default();
-        let whole = format(self.duration_ms(index, stored));
+        let whole = self.rules.describe_duration(self.duration_ms(index, stored));
         let last = self.run.steps[index].reason.as_ref().map(|reason| format!("; before, {reason}"));
         let last = last.unwrap_or_default();
         self.fail(index, format!("its deadline of {whole} does not allow another attempt{last}"));

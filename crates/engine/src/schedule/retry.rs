@@ -68,7 +68,7 @@ impl Transition<'_> {
         (state.probing, state.idle) = (None, true);
         let until = match after_ms {
             0 => String::new(),
-            after_ms => format!("; attempted again after {}", baton_plan::duration::format(after_ms)),
+            after_ms => format!("; attempted again after {}", self.rules.describe_duration(after_ms)),
         };
         self.set_status(index, self.idle_status(index), Some(format!("{reason}{until}").into()));
         self.record(Event::StepRetrying { step, attempt, after_ms, reason, direction });

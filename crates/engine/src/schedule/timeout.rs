@@ -55,7 +55,7 @@ impl Transition<'_> {
         self.run.frames[frame].timed_out = true;
         let parent = self.run.frames[frame].parent;
         let what = parent.map_or_else(|| "the run".into(), |step| format!("step {}", self.name(step)));
-        let why = format!("{what} took longer than {}", baton_plan::duration::format(timeout_ms));
+        let why = format!("{what} took longer than {}", self.rules.describe_duration(timeout_ms));
         self.record(Event::TimeOver { reason: why.clone() });
         let policy = match plan.on_failure {
             // `continue` would ignore the timeout, so the plan stops.

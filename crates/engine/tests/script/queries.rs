@@ -40,7 +40,8 @@ impl Script {
 
     pub(super) fn locks(&self) -> Vec<String> {
         let locks = self.state.locks.by_name.iter();
-        let lines: Vec<_> = locks.map(|(name, lock)| lock.text_with_age(name, self.time_ms)).collect();
+        let lines: Vec<_> =
+            locks.map(|(name, lock)| lock.text_with_age(self.state.rules(), name, self.time_ms)).collect();
         if lines.is_empty() { vec!["(no lock is held)".into()] } else { lines }
     }
 

@@ -63,7 +63,7 @@ impl State {
         let owner = Owner { run: run.id.clone(), step: None };
         let held = self.locks.blocker(self.rules(), &run.locks, |holder| *holder == owner);
         let Some((name, lock)) = held else { return Ok(()) };
-        let holder = lock.text_with_age(name, at.stamp.time_ms);
+        let holder = lock.text_with_age(self.rules(), name, at.stamp.time_ms);
         Err(Rejection::Refused(format!("run `{}` cannot {action} now: {holder}", run.id)))
     }
 }

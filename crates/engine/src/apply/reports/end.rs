@@ -116,7 +116,7 @@ impl Transition<'_> {
         let pause_ms = 250u64 << self.run.steps[index].losses.min(7);
         let not_before_ms = self.now_ms() + pause_ms;
         self.withdraw(index, reason);
-        let pause = baton_plan::duration::format(pause_ms);
+        let pause = self.rules.describe_duration(pause_ms);
         self.state(index).not_before_ms = not_before_ms;
         self.set_reason(index, format!("it never started: {reason}; attempted again after {pause}"));
         if self.run.steps[index].status == Status::Waiting && !self.is_going_forward(index) {

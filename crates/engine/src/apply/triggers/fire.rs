@@ -7,7 +7,6 @@ use baton_plan::Automation;
 use baton_plan::automation::{
     Kind, NotificationEvent, ServiceEvent, Start as How, Trigger, TriggerLimits, When,
 };
-use baton_plan::duration::format;
 use baton_plan::plan::ParamKind;
 use baton_plan::shell::quoted;
 use baton_plan::signal_value::SignalValue;
@@ -305,7 +304,8 @@ impl State {
         let until = |firing: &Firing, ms: u64| Some(Again::At(firing.at.stamp.time_ms + ms));
         if let Some(last) = runs.clone().rfind(is_alike).filter(|last| ago(last) < *after_ms) {
             let run = last.result.run().unwrap_or_default();
-            let reason = format!("it started {run} less than {} ago", format(*after_ms));
+            let reason =
+                format!("it started {run} less than {} ago", self.rules().describe_duration(*after_ms));
             let again = until(last, *after_ms);
             let run = Some(run.to_owned());
             return Some(Obstacle { again, run, needs_person: false, ..Obstacle::hold(reason) });
@@ -368,7 +368,7 @@ impl State {
             how != How::Run || self.runs.get(&owner.run).is_some_and(|run| self.gives_way(run, new))
         };
         let (name, lock) = self.locks.blocker(self.rules(), &new.locks, gives_way)?;
-        Some(behind(&lock.owner.run, lock.text_with_age(name, at.stamp.time_ms), true))
+        Some(behind(&lock.owner.run, lock.text_with_age(self.rules(), name, at.stamp.time_ms), true))
     }
 
     /// Why another run may have done the work of a trigger, as the end of a sentence.

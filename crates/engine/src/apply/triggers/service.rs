@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use baton_lease::Health;
 use baton_plan::automation::{Kind, ServiceCondition, ServiceEvent, Trigger, When};
-use baton_plan::duration::format;
 use baton_plan::plan::Action;
 use baton_plan::service::lock_of_service;
 
@@ -192,7 +191,7 @@ impl State {
                 } else if is_inferred(service)
                     && at.stamp.time_ms < activated.time_ms.saturating_add(after_ms)
                 {
-                    format!("less than {} ago", format(after_ms))
+                    format!("less than {} ago", self.rules().describe_duration(after_ms))
                 } else {
                     return None;
                 };

@@ -19,7 +19,7 @@ impl Transition<'_> {
         } else if self.drill_step(Drill::CANARY_AFTER_STEP) == Some(index) {
             let began_ms = self.run.recovery_start().map_or(now_ms, |(began_ms, _)| began_ms);
             let ended_ms = state.times().0.map_or(now_ms, |began| began.time_ms);
-            (canary.judge_end((began_ms, ended_ms), now_ms, is_late), Some(canary.outputs()))
+            (canary.judge_end((began_ms, ended_ms), now_ms, is_late, self.rules), Some(canary.outputs()))
         } else {
             return false;
         };

@@ -1,7 +1,6 @@
 //! The steps with which a registered drill checks the system: `steady-during`, `expect` and `recovery`.
 
 use baton_plan::automation::Drill;
-use baton_plan::duration::format;
 use baton_plan::plan::{Action, StepIndex};
 
 use crate::log::Outcome;
@@ -38,7 +37,7 @@ impl Transition<'_> {
         let state = self.state(index);
         (state.failures, state.losses, state.idle, state.not_before_ms) = (0, 0, true, now_ms + pause_ms);
         let found = if self.rules.limits_claims() { "the check has passed" } else { "the system is steady" };
-        let reason = format!("{found}; checked again after {}", format(pause_ms));
+        let reason = format!("{found}; checked again after {}", self.rules.describe_duration(pause_ms));
         self.set_status(index, Status::Waiting, Some(reason.into()));
         true
     }
@@ -67,7 +66,10 @@ impl Transition<'_> {
         if self.now_ms() < due_ms + patience_ms {
             return self.alarm_at(due_ms + patience_ms);
         }
-        let reason = format!("the steady state could not be checked for {}", format(patience_ms));
+        let reason = format!(
+            "the steady state could not be checked for {}",
+            self.rules.describe_duration(patience_ms)
+        );
         if state.status == Status::Running {
             self.end_attempt(index, Outcome::Unknown, Some(reason.clone().into()));
         }
@@ -83,7 +85,7 @@ impl Transition<'_> {
         let Some(checks) = self.run.drill_checks.clone() else { return false };
         let Action::WaitFor(wait_ms) = &self.work(index).action else { return false };
         let plan = checks.expected_plan().unwrap_or_default();
-        let limit = format(*wait_ms);
+        let limit = self.rules.describe_duration(*wait_ms);
         let until_ms = self.run.steps[index].not_before_ms;
         match (checks.recovery(), checks.outcome()) {
             (Some(run), Some(Ok(()))) => self.succeed(index, Some(format!("{run} succeeded").into())),
@@ -100,7 +102,7 @@ impl Transition<'_> {
         let waits = |index: &StepIndex| self.run.steps[*index].status == Status::Running;
         let Some(index) = self.drill_step(Drill::EXPECT_STEP).filter(waits) else { return };
         let began_ms = self.run.steps[index].times().0.map_or(0, |began| began.time_ms);
-        let after = format(self.now_ms().saturating_sub(began_ms));
+        let after = self.rules.describe_duration(self.now_ms().saturating_sub(began_ms));
         if let Some(checks) = &mut self.run.drill_checks {
             checks.note_recovery(&recovery.id);
         }
