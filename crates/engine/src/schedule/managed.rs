@@ -1,6 +1,5 @@
 //! Keeps the record of a managed service in step with its runs.
 
-use baton_plan::duration::format;
 use baton_plan::managed::{HAS_OWN_COMMITS, Job, Verb};
 use baton_plan::plan::StepIndex;
 
@@ -78,7 +77,7 @@ impl Transition<'_> {
         let loss_ms = self.records().managed(name).and_then(|service| service.loss_ms(&task.side));
         let loss = match loss_ms {
             Some(0) => "nothing".to_owned(),
-            Some(ms) => format!("up to {} of writes", format(ms)),
+            Some(ms) => format!("up to {} of writes", self.rules.describe_duration(ms)),
             None => "an unknown time of writes".to_owned(),
         };
         self.record(Event::NoteAdded {

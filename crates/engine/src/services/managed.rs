@@ -38,7 +38,7 @@ pub struct ManagedService<'a> {
     pub lease: Option<&'a Lease>,
     /// The time.
     pub now: Stamp,
-    rules: Rules,
+    pub(crate) rules: Rules,
     canary: Option<&'a Canary>,
     state: &'a ServiceState,
     regions: Regions<'a>,

@@ -3,7 +3,7 @@
 use baton_engine::managed::{Next, Role};
 use baton_engine::services::Obstacle;
 use baton_lease::Health as Ports;
-use baton_plan::duration::format;
+use baton_plan::duration;
 use baton_plan::managed::Job;
 
 use super::verbs::{keeps_failing, last_failure};
@@ -99,9 +99,7 @@ fn advise_move<'a>(facts: &Facts<'a>, side: &'a str) -> Advice<'a> {
         let needs_person = keeps_failing(facts, Job::Move, side).then_some(true);
         return Advice { needs_person, ..advice(last_failure(facts, Job::Move, side), show(facts)) };
     }
-    let loss = service
-        .loss_ms(side)
-        .map(|ms| format!(", and would lose up to {}", format(ms.next_multiple_of(100))));
+    let loss = service.loss_ms(side).map(|ms| format!(", and would lose up to {}", duration::describe(ms)));
     let text = format!("{side} could take over{}", loss.unwrap_or_default());
     if let Some(need) = facts.missing_need() {
         return advice(format!("{text}. It needs {need}, which does not serve yet"), Next::Show(need));

@@ -4,7 +4,7 @@ use baton_engine::managed::{FULL_SHARE, Next, Role, Topology, Traffic};
 use baton_engine::readiness::Problem;
 use baton_engine::services::Obstacle;
 use baton_engine::{Stamp, State};
-use baton_plan::duration::format;
+use baton_plan::duration;
 use baton_plan::managed::Job;
 use baton_plan::params::is_in_site;
 
@@ -109,7 +109,7 @@ fn share(side: Side<'_>) -> Option<Finding> {
             admit(side),
         ),
         (0, symptom) => {
-            let (drains, probation) = (side.drains(), format(side.probation_ms()));
+            let (drains, probation) = (side.drains(), duration::describe(side.probation_ms()));
             let often = if drains > 1 {
                 format!(", for the {} time within an hour", ordinal(drains))
             } else {

@@ -2,7 +2,6 @@
 //! it waits for a short time, or ends its run.
 
 use baton_lease::{Lease, Progress};
-use baton_plan::duration::format;
 use baton_plan::managed::{Job, Verb};
 use baton_plan::plan::StepIndex;
 
@@ -244,7 +243,7 @@ impl Judge<'_> {
             && has_end
             && (acceptance.is_none() || waited_ms < patience_ms)
         {
-            let loss = loss_ms.map_or("an unknown time".to_owned(), format);
+            let loss = loss_ms.map_or("an unknown time".to_owned(), |ms| service.rules.describe_duration(ms));
             return Err(
                 self.wait(patience_ms, format!("{side} lacks the last writes of {from}, up to {loss}"))
             );

@@ -1,7 +1,5 @@
 //! Why a side cannot become the writer, and what a person can do about that.
 
-use baton_plan::duration::format;
-
 use super::ManagedService;
 use crate::managed::{Acceptance, Next, Role};
 
@@ -72,10 +70,10 @@ impl<'a> ManagedService<'a> {
             }
             (Obstacle::Loss(None), _) => format!("it is unknown how much {region} would lose"),
             (Obstacle::Loss(Some(ms)), _) => {
-                let rpo = format(self.file.rpo_ms.unwrap_or(0));
+                let rpo = self.rules.describe_duration(self.file.rpo_ms.unwrap_or(0));
                 format!(
                     "{region} would lose up to {} of writes, and the objective is {rpo}",
-                    format(ms.next_multiple_of(100))
+                    self.rules.describe_duration(ms.next_multiple_of(100))
                 )
             }
             (Obstacle::NoFence, _) => {
