@@ -327,4 +327,6 @@ changes! {
     UNMEASURED_TIME = 7 => records_unmeasured_time;
     /// Stored sentences have durations in the format for people.
     DESCRIBED_DURATIONS = 7 => describes_durations;
+    /// The reason for a side without an agent says whether that agent is silent.
+    SILENT_AGENTS = 7 => names_silent_agents;
 }

@@ -59,7 +59,11 @@ impl<'a> ManagedService<'a> {
     pub fn describe(&self, region: &str, obstacle: Obstacle) -> String {
         let agent = self.file.side(region).map_or("", |side| &side.agent);
         let failure = self.record.sides.get(region).and_then(|side| side.failure.as_ref());
+        let is_silent = self.agent(region).is_some_and(|agent| !agent.live);
         match (obstacle, failure) {
+            (Obstacle::NoAgent, _) if is_silent && self.rules.names_silent_agents() => {
+                format!("the agent {agent} in {region} does not answer")
+            }
             (Obstacle::NoAgent, _) => format!("{region} has no agent {agent} that takes steps"),
             (Obstacle::NoKeeper, _) => format!("{region} has no keeper that confirms the lease"),
             (Obstacle::Busy, _) => format!("a step is changing {region}"),
