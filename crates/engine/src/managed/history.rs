@@ -32,17 +32,23 @@ pub(crate) struct History {
 pub(super) struct Claim {
     from: u64,
     copies: BTreeSet<String>,
-    /// A commit after `from` had been acknowledged at this time, so one of the copies must have that position since.
     #[serde(with = "since_7")]
-    due_ms: Option<u64>,
+    due: Option<Due>,
     /// All copies have answered with less.
     #[serde(with = "since_7")]
     is_false: bool,
 }
 
+/// The writer had acknowledged a later commit at this time, so one of the copies must have had the position since.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+struct Due {
+    position: u64,
+    since_ms: u64,
+}
+
 impl Claim {
     pub(super) fn new(from: u64, copies: BTreeSet<String>) -> Claim {
-        Claim { from, copies, due_ms: None, is_false: false }
+        Claim { from, copies, due: None, is_false: false }
     }
 }
 
@@ -148,7 +154,8 @@ impl History {
     pub(crate) fn unconfirmed_before(&self, time_ms: u64) -> Option<u64> {
         let confirmed = self.confirmed_by(self.awaited()?.iter().map(String::as_str))?;
         let mark = self.marks.iter().rfind(|mark| mark.first.time_ms < time_ms)?;
-        (mark.position > confirmed).then_some(mark.position)
+        let due = self.synchronous.as_ref()?.due.map_or(0, |due| due.position);
+        (mark.position > confirmed.max(due)).then_some(mark.position)
     }
 
     /// Notes that the writer has acknowledged a write that began after this time.
@@ -156,14 +163,15 @@ impl History {
         if let Some(position) = self.unconfirmed_before(sent_ms)
             && let Some(claim) = &mut self.synchronous
         {
-            (claim.from, claim.due_ms) = (position, Some(now_ms));
+            claim.due = Some(Due { position, since_ms: now_ms });
         }
     }
 
     /// Since when one of the awaited copies should have had a position that none of them has shown.
     pub(crate) fn overdue_since_ms(&self) -> Option<u64> {
         let claim = self.synchronous.as_ref()?;
-        claim.due_ms.filter(|_| claim.copies.iter().all(|region| self.shown(region) < claim.from))
+        let due = claim.due?;
+        claim.copies.iter().all(|region| self.shown(region) < due.position).then_some(due.since_ms)
     }
 
     /// Refutes the claim if all of its copies still lack the position. `followed_after` gets a region and a time.

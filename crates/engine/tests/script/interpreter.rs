@@ -214,6 +214,7 @@ impl Script {
             "keepers" => return self.keepers(&words),
             "managed-pair" => return self.managed_pair(&rest(1)),
             "status" => self.record_status(&words),
+            "acknowledged" => self.acknowledge(words[1]),
             "steer" => self.steer(&words),
             "wish" => self.wish(&words),
             "sides" => return self.sides(words[1]),

@@ -1,6 +1,7 @@
 //! Plays the pilot of a managed service, and the `status` of its sides.
 
 use baton_engine::Command;
+use baton_engine::clients::ClientNews;
 use baton_engine::managed::{Order, Role, Status, Wish};
 use baton_plan::managed::Job;
 
@@ -32,6 +33,17 @@ impl Script {
         let service = self.state.managed(words[1], self.now()).expect("a managed service");
         let answer = Status::parse(&pairs(&words[3..]), service.topology);
         Command::RecordStatus { service: words[1].into(), region: words[2].into(), asked: self.now(), answer }
+    }
+
+    /// `acknowledged SERVICE`: the primary acknowledges a new write of the canary.
+    pub(super) fn acknowledge(&mut self, name: &str) -> Command {
+        self.time_ms += 100;
+        let revision = self.state.service(name).expect("a service").1.clients().revision;
+        Command::RecordClients {
+            service: name.into(),
+            revision,
+            news: ClientNews::Acknowledged { sent_ms: self.time_ms },
+        }
     }
 
     /// `steer SERVICE adopt|open|close|JOB REGION [late]`, or `steer SERVICE share REGION PERCENT`. A late order has missed a change.

@@ -40,15 +40,28 @@ impl<'a> ManagedService<'a> {
         let history = &self.record.history;
         history.awaited().is_some_and(|awaited| awaited.contains(region))
             && self.record.intact_position(region) >= history.confirmed_by([region].into_iter())
+            && !self.lacks_acknowledged_write()
+    }
+
+    /// All awaited copies have been asked at this time or later.
+    fn awaited_asked_ms(&self) -> u64 {
+        let awaited = self.record.history.awaited().into_iter().flatten();
+        awaited.filter_map(|region| Some(self.record.sides.get(region)?.asked_ms)).min().unwrap_or(0)
+    }
+
+    /// Whether the writer has acknowledged a write, and all awaited copies have been found without it since.
+    fn lacks_acknowledged_write(&self) -> bool {
+        self.record.history.overdue_since_ms().is_some_and(|due_ms| self.awaited_asked_ms() > due_ms)
     }
 
     /// Whether an acknowledged write that began at this time would test the claim that commits wait for a copy.
     /// That is so only if the copies should have shown a position by now, so a true claim adds nothing to the log.
     pub fn would_test_claim(&self, sent_ms: u64) -> bool {
         let history = &self.record.history;
-        let Some(awaited) = history.awaited().filter(|_| self.rules.checks_claims()) else { return false };
-        let asked = awaited.iter().filter_map(|region| Some(self.record.sides.get(region)?.asked_ms));
-        let expected_ms = asked.min().unwrap_or(0).max(sent_ms.saturating_sub(2 * self.file.interval_ms));
+        if !self.rules.checks_claims() || self.lacks_acknowledged_write() {
+            return false;
+        }
+        let expected_ms = self.awaited_asked_ms().max(sent_ms.saturating_sub(2 * self.file.interval_ms));
         let awaits_answers = history.overdue_since_ms().is_some_and(|due_ms| due_ms >= expected_ms);
         !awaits_answers && history.unconfirmed_before(sent_ms.min(expected_ms)).is_some()
     }
@@ -69,7 +82,10 @@ impl<'a> ManagedService<'a> {
         };
         awaited.clone().all(answers)
             && match closed.is_some() {
-                true => self.record.intact_position(region) >= self.record.history.confirmed_by(awaited),
+                true => {
+                    self.record.intact_position(region) >= self.record.history.confirmed_by(awaited)
+                        && self.record.history.overdue_since_ms().is_none()
+                }
                 false => self.is_awaited(region),
             }
     }
