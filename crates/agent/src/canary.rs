@@ -36,7 +36,7 @@ const FILES_PER_CANARY: u64 = 6;
 
 /// One canary, as the leader has named it.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Order {
+pub(crate) struct CanaryOrder {
     pub(crate) name: String,
     pub(crate) revision: u64,
     pub(crate) sender: String,
@@ -48,16 +48,16 @@ pub(crate) struct Order {
 }
 
 /// The names of all canaries, and those that are new or have changed.
-pub(crate) type Orders = (Vec<String>, Vec<Order>);
+pub(crate) type CanaryOrders = (Vec<String>, Vec<CanaryOrder>);
 
 /// The canaries of an agent.
 pub(crate) struct Canaries {
-    pub(crate) orders: mpsc::UnboundedSender<Orders>,
+    pub(crate) orders: mpsc::UnboundedSender<CanaryOrders>,
     pub(crate) reports: watch::Receiver<CanaryReports>,
 }
 
 struct Running {
-    order: Rc<Order>,
+    order: Rc<CanaryOrder>,
     trace: Rc<RefCell<Trace>>,
     /// When the thread was last seen to run.
     awake_ms: u64,
@@ -83,7 +83,7 @@ fn now_ms() -> u64 {
 }
 
 async fn follow(
-    mut orders: mpsc::UnboundedReceiver<Orders>,
+    mut orders: mpsc::UnboundedReceiver<CanaryOrders>,
     reports: watch::Sender<CanaryReports>,
     queries: Rc<Queries>,
 ) {
@@ -113,11 +113,11 @@ fn restart_paused(running: &mut BTreeMap<String, Running>, now_ms: u64, queries:
         now_ms >= std::mem::replace(&mut one.awake_ms, now_ms) + MAX_PAUSE_MS && !one.order.is_drill
     };
     for (_, paused) in Vec::from_iter(running.extract_if(.., has_paused)) {
-        obey(running, Order::clone(&paused.order), queries);
+        obey(running, CanaryOrder::clone(&paused.order), queries);
     }
 }
 
-fn obey(running: &mut BTreeMap<String, Running>, order: Order, queries: &Rc<Queries>) {
+fn obey(running: &mut BTreeMap<String, Running>, order: CanaryOrder, queries: &Rc<Queries>) {
     if running.get(&order.name).is_some_and(|known| *known.order == order) {
         return;
     }
@@ -154,7 +154,7 @@ fn obey(running: &mut BTreeMap<String, Running>, order: Order, queries: &Rc<Quer
 /// The requests of one canary to one server.
 struct Target {
     name: String,
-    order: Rc<Order>,
+    order: Rc<CanaryOrder>,
     native: Option<NativeCanary>,
     trace: Rc<RefCell<Trace>>,
     queries: Rc<Queries>,

@@ -29,6 +29,6 @@ pub use next::Next;
 pub use orders::{Health, Order, Question, Report, Wish};
 pub use share::{FULL_SHARE, Share, Traffic};
 pub(crate) use state::{Acceptance, ShareChange};
-pub use state::{EndedTask, ManagedState, Pause, SideState, Standing, StatusFailure, Task};
+pub use state::{EndedTask, ManagedState, Pause, Relation, SideState, StatusFailure, Task};
 pub use status::{Commits, Role, Status};
 pub use topology::Topology;

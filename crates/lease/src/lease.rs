@@ -70,7 +70,7 @@ pub enum Progress {
 /// What a lease shows about the clients of a side.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
-pub enum Health {
+pub enum Ports {
     /// Nothing.
     #[default]
     Unwatched,
@@ -207,18 +207,18 @@ impl Lease {
     }
 
     /// What the lease shows about the clients of a side.
-    pub fn health(&self, side: Side) -> Health {
+    pub fn health(&self, side: Side) -> Ports {
         let Some(permit) = self.permit().filter(|permit| permit.grant != Grant::Released) else {
-            return Health::Unwatched;
+            return Ports::Unwatched;
         };
         match self.seen.holder_answers {
-            _ if !permit.opens(side) => Health::Closed,
-            _ if !permit.grants(side) => Health::Following,
-            _ if self.seen.promises != Promises::Running => Health::RunOut,
-            Some(true) => Health::Serving,
-            Some(false) => Health::Down,
-            None if permit.grant == Grant::Untimed && self.sides[side].holds => Health::Unwatched,
-            None => Health::Unheard,
+            _ if !permit.opens(side) => Ports::Closed,
+            _ if !permit.grants(side) => Ports::Following,
+            _ if self.seen.promises != Promises::Running => Ports::RunOut,
+            Some(true) => Ports::Serving,
+            Some(false) => Ports::Down,
+            None if permit.grant == Grant::Untimed && self.sides[side].holds => Ports::Unwatched,
+            None => Ports::Unheard,
         }
     }
 

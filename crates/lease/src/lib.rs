@@ -18,7 +18,7 @@ mod sides;
 
 pub use keeper::{Answers, Gate, Keeper};
 pub use leader::{Leader, Observation, Promises};
-pub use lease::{Health, Lease, Progress};
+pub use lease::{Lease, Ports, Progress};
 pub use permit::{Grant, KeeperId, Permit};
 pub use report::{Coverage, Fault, Lapse, Opening, Report, Status};
 pub use sides::{PerSide, Side, Sides};

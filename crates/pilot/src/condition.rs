@@ -2,7 +2,7 @@
 
 use baton_engine::clients::CanaryFailure;
 use baton_engine::managed::{Commits, Role, SideState};
-use baton_lease::Health as Ports;
+use baton_lease::Ports;
 use baton_plan::managed::Job;
 
 use crate::facts::{Facts, MINUTE_MS};

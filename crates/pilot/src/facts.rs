@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use baton_engine::managed::{Commits, Role, SideState};
 use baton_engine::services::ManagedService;
 use baton_engine::{Stamp, State};
-use baton_lease::{Health as Ports, Lease};
+use baton_lease::{Lease, Ports};
 
 use crate::canary::Results;
 use crate::condition::Condition;

@@ -4,7 +4,7 @@ mod sides;
 mod writer;
 
 use baton_engine::managed::{Commits, Order};
-use baton_lease::Health as Ports;
+use baton_lease::Ports;
 use baton_plan::managed::Job;
 
 use crate::facts::Facts;

@@ -1,8 +1,8 @@
 //! Which side would take over from the writer, or what keeps the best one from that.
 
-use baton_engine::managed::{Role, Standing};
+use baton_engine::managed::{Relation, Role};
 use baton_engine::services::Obstacle;
-use baton_lease::Health as Ports;
+use baton_lease::Ports;
 use baton_plan::managed::Job;
 
 use crate::facts::Facts;
@@ -94,7 +94,7 @@ impl<'a> Facts<'a> {
     /// A person can accept the loss of a side that is stopped, because the move starts it.
     pub(crate) fn obstacle_for_person(&self, region: &str) -> Obstacle {
         match self.service.obstacle(region) {
-            Some(Obstacle::NotRunning) if self.side(region).standing != Standing::Copy => {
+            Some(Obstacle::NotRunning) if self.side(region).relation != Relation::Copy => {
                 Obstacle::Loss(None)
             }
             obstacle => obstacle.unwrap_or(Obstacle::Loss(self.service.loss_ms(region))),

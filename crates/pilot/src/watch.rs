@@ -1,6 +1,6 @@
 //! What the leader observes for the pilot: when it asks `status`, and whether the permit may run out.
 
-use baton_engine::managed::{Role, Standing, Topology};
+use baton_engine::managed::{Relation, Role, Topology};
 use baton_engine::{Stamp, State};
 
 use crate::facts::Facts;
@@ -67,7 +67,7 @@ pub fn can_take_over(state: &State, name: &str, region: &str, now: Stamp) -> Opt
         service.record.pause.is_none()
             && service.has_agent(region)
             && service.may_take_over(region)
-            && side.standing == Standing::Copy
+            && side.relation == Relation::Copy
             && is_standby
             && (service.is_awaited(region)
                 || service.loss_ms(region).is_some_and(|ms| Some(ms) <= service.file.rpo_ms)),

@@ -584,7 +584,7 @@ impl World {
             )
                 .hash(hasher);
             record.sides.iter().for_each(|(region, side)| {
-                (side.standing, side.may_discard, service.has_agent(region)).hash(hasher)
+                (side.relation, side.may_discard, service.has_agent(region)).hash(hasher)
             });
             for (run, task) in &record.tasks {
                 (task.job, &task.side, task.is_automatic).hash(hasher);

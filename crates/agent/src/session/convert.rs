@@ -11,7 +11,7 @@ use baton_api::{FromAgent, ToAgent};
 
 use super::{AgentIdentity, ToLeader};
 use crate::attempt::{Action, Assignment, Call, Cause, FOOTPRINT, Key, MISSING_OUTPUTS, Outcome, Report};
-use crate::canary::{Order, Orders};
+use crate::canary::{CanaryOrder, CanaryOrders};
 use crate::drill_marks::Mark;
 use crate::footprint::Footprint;
 use crate::journal::Owner;
@@ -38,7 +38,7 @@ pub(crate) enum FromLeader {
         news: Routes,
         is_complete: bool,
     },
-    Canaries(Orders),
+    Canaries(CanaryOrders),
 }
 
 pub(super) fn hello(identity: &AgentIdentity, owner: Option<&Owner>, starts: bool) -> FromAgent {
@@ -156,11 +156,11 @@ fn query_from_wire(
     Ok(query::assignment(Action::Call(call), environment, timeout_ms))
 }
 
-fn canary_from_wire(canary: wire::Canary) -> Result<Order, String> {
+fn canary_from_wire(canary: wire::Canary) -> Result<CanaryOrder, String> {
     let wire::Canary { name, targets, interval_ms, is_drill, successors, sender, revision } = canary;
     let targets = targets.into_iter().map(|(target, query)| Ok((target, query_from_wire(query)?)));
     let interval = Duration::from_millis(interval_ms.clamp(1, u32::MAX.into()));
-    Ok(Order {
+    Ok(CanaryOrder {
         name,
         revision,
         sender,

@@ -1,6 +1,6 @@
 //! Whether the records of services show the work of a plan as done.
 
-use baton_lease::Health;
+use baton_lease::Ports;
 use baton_plan::service::lock_of_service;
 
 use crate::services::intent::{Intent, Planned};
@@ -48,7 +48,7 @@ impl Records<'_> {
         let serves = || format!("{name} serves in {}", serving.join(", "));
         if let Some((lost, side)) = lost.and_then(|lost| record.sides.get_key_value(lost)) {
             // The other keeper may hear a side that no coordinator hears.
-            let is_heard = side.history.health == Health::Serving;
+            let is_heard = side.history.health == Ports::Serving;
             if activates
                 && service.at_most == Some(1)
                 && serving.iter().any(|other| other != lost || is_heard)

@@ -5,7 +5,7 @@ use baton_plan::since::Rules;
 
 use crate::log::Stamp;
 use crate::managed::history::Claim;
-use crate::managed::state::{ManagedState, SideState, Standing, StatusFailure};
+use crate::managed::state::{ManagedState, Relation, SideState, StatusFailure};
 use crate::managed::status::{Commits, Role, Status};
 
 /// A `promote` that has succeeded may take this long to show.
@@ -98,10 +98,10 @@ impl ManagedState {
     /// Compares the lineage of each unchecked side with the writer's, once both are known.
     fn check_sides(&mut self) {
         let Some(lineage) = &self.history.lineage else { return };
-        for side in self.sides.values_mut().filter(|side| side.standing == Standing::Unchecked) {
+        for side in self.sides.values_mut().filter(|side| side.relation == Relation::Unchecked) {
             let Some(status) = &side.status else { continue };
             let has_other_data = status.lineage.as_ref().is_some_and(|own| own != lineage) && !status.follows;
-            side.standing = if has_other_data { Standing::Diverged } else { Standing::Stale };
+            side.relation = if has_other_data { Relation::Diverged } else { Relation::Stale };
         }
     }
 
@@ -149,28 +149,28 @@ impl ManagedState {
         // One that has less than before has lost data, and has not taken writes of its own.
         let may_have_written = is_open && status.position >= Some(self.history.shown(region));
         let Some(side) = self.sides.get_mut(region) else { return };
-        let standing = match (side.standing, status.role) {
-            (_, Role::Primary) if is_open => Standing::Diverged,
-            (kept @ (Standing::Diverged | Standing::Unchecked), _) => kept,
-            (_, Role::Primary) => Standing::Former,
-            (Standing::Copy, _) if has_left && may_have_written => Standing::Diverged,
-            (Standing::Copy, _) if has_left => Standing::Stale,
-            (Standing::Stale, Role::Standby) if has_lineage && status.follows && self.promotion.is_none() => {
-                Standing::Copy
+        let relation = match (side.relation, status.role) {
+            (_, Role::Primary) if is_open => Relation::Diverged,
+            (kept @ (Relation::Diverged | Relation::Unchecked), _) => kept,
+            (_, Role::Primary) => Relation::Former,
+            (Relation::Copy, _) if has_left && may_have_written => Relation::Diverged,
+            (Relation::Copy, _) if has_left => Relation::Stale,
+            (Relation::Stale, Role::Standby) if has_lineage && status.follows && self.promotion.is_none() => {
+                Relation::Copy
             }
-            (standing, _) => standing,
+            (relation, _) => relation,
         };
         // A consent covers only the commits that a person could know of.
-        side.may_discard &= standing == side.standing || standing == Standing::Former;
-        side.standing = standing;
-        if let Some(position) = status.position.filter(|_| has_lineage && standing == Standing::Copy) {
+        side.may_discard &= relation == side.relation || relation == Relation::Former;
+        side.relation = relation;
+        if let Some(position) = status.position.filter(|_| has_lineage && relation == Relation::Copy) {
             self.history.note_copy(region, position, now_ms);
             // A copy that does not follow may have received more than it shows.
             self.history.check_claim(|copy, due_ms| {
                 let side = self
                     .sides
                     .get(copy)
-                    .filter(|side| side.standing == Standing::Copy && side.failure.is_none());
+                    .filter(|side| side.relation == Relation::Copy && side.failure.is_none());
                 side.is_some_and(|side| {
                     side.asked_ms > due_ms && side.status.as_ref().is_some_and(|status| status.follows)
                 })

@@ -5,7 +5,7 @@ use baton_plan::managed::{Managed, Verb};
 use crate::log::{AgentInstance, Stamp};
 use crate::managed::history::History;
 use crate::managed::orders::{Health, Report};
-use crate::managed::state::{EndedTask, ManagedState, Page, Pause, Promotion, SideState, Standing, Task};
+use crate::managed::state::{EndedTask, ManagedState, Page, Pause, Promotion, Relation, SideState, Task};
 
 const MAX_ENDED: usize = 24;
 const MAX_JOURNALS: usize = 64;
@@ -15,11 +15,11 @@ impl ManagedState {
     pub(crate) fn register(&mut self, file: &Managed, now_ms: u64) {
         self.sides.retain(|region, _| file.side(region).is_some());
         // A side that joins later may follow a server that has left.
-        let standing = if self.writer.is_some() { Standing::Former } else { Standing::Stale };
+        let relation = if self.writer.is_some() { Relation::Former } else { Relation::Stale };
         for side in &file.sides {
             self.sides
                 .entry(side.region.clone())
-                .or_insert(SideState { standing, ..SideState::default() })
+                .or_insert(SideState { relation, ..SideState::default() })
                 .changed_ms = now_ms;
         }
         self.ended.retain(|ended| ended.failure.is_none());
@@ -47,7 +47,7 @@ impl ManagedState {
         self.set_writer(region);
         self.note_change(region, now_ms);
         for (_, side) in self.sides.iter_mut().filter(|(other, side)| *other != region && !is_known(side)) {
-            side.standing = Standing::Unchecked;
+            side.relation = Relation::Unchecked;
         }
     }
 
@@ -55,16 +55,16 @@ impl ManagedState {
     pub(crate) fn begin_lineage(&mut self, region: &str, is_accepted: bool) {
         let history = History::of(self.sides.get(region).and_then(|side| side.status.as_ref()));
         // In the same lineage, only `follow` can tell whether another side is ahead.
-        let standing =
-            if history.lineage == self.history.lineage { Standing::Former } else { Standing::Stale };
+        let relation =
+            if history.lineage == self.history.lineage { Relation::Former } else { Relation::Stale };
         for (other, side) in &mut self.sides {
             if other == region {
-                (side.standing, side.may_discard, side.fork) = (Standing::Stale, false, None);
+                (side.relation, side.may_discard, side.fork) = (Relation::Stale, false, None);
             } else {
                 // Nobody can have accepted the loss of commits that no answer has shown.
-                side.may_discard |= is_accepted && side.standing != Standing::Unchecked;
-                if !matches!(side.standing, Standing::Diverged | Standing::Unchecked) {
-                    side.standing = standing;
+                side.may_discard |= is_accepted && side.relation != Relation::Unchecked;
+                if !matches!(side.relation, Relation::Diverged | Relation::Unchecked) {
+                    side.relation = relation;
                 }
             }
             side.is_whole = other == region;
@@ -98,7 +98,7 @@ impl ManagedState {
     /// Notes that `follow` has found commits that it may not discard.
     pub(crate) fn note_own_commits(&mut self, region: &str) {
         if let Some(side) = self.sides.get_mut(region) {
-            side.standing = Standing::Diverged;
+            side.relation = Relation::Diverged;
         }
     }
 
@@ -142,8 +142,8 @@ impl ManagedState {
                 }
                 match verb {
                     Verb::Route => self.routed = has_succeeded.then(|| region.clone()),
-                    Verb::Follow if has_succeeded && side.standing != Standing::Copy => {
-                        (side.standing, side.may_discard, side.fork) = (Standing::Stale, false, None);
+                    Verb::Follow if has_succeeded && side.relation != Relation::Copy => {
+                        (side.relation, side.may_discard, side.fork) = (Relation::Stale, false, None);
                     }
                     Verb::Promote if has_succeeded => {
                         if let Some(promotion) = &mut self.promotion {

@@ -118,7 +118,7 @@ pub struct SideState {
     /// The attempts that have begun and may still act, by token.
     pub attempts: BTreeMap<u64, Verb>,
     /// How its data relates to the writer's.
-    pub standing: Standing,
+    pub relation: Relation,
     /// A person lets it discard its own commits.
     pub may_discard: bool,
     /// It is the writer, and its last answer had all data that was ever seen.
@@ -138,7 +138,7 @@ pub struct SideState {
 
 /// How the data of a side relates to the writer's.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum Standing {
+pub enum Relation {
     /// It becomes a copy when it follows in the writer's lineage.
     #[default]
     Stale,
@@ -237,7 +237,7 @@ impl SideState {
 
     /// Whether it may have commits that only a person can discard.
     pub fn has_own_commits(&self) -> bool {
-        self.standing == Standing::Diverged && !self.may_discard
+        self.relation == Relation::Diverged && !self.may_discard
     }
 
     /// Until when its `status` has answered.
@@ -295,7 +295,7 @@ impl ManagedState {
     /// The position of a copy, unless it lacks something that it had.
     pub(crate) fn intact_position(&self, region: &str) -> Option<u64> {
         let side =
-            self.sides.get(region).filter(|side| side.standing == Standing::Copy && self.has_lineage(region));
+            self.sides.get(region).filter(|side| side.relation == Relation::Copy && self.has_lineage(region));
         side?.position().filter(|position| *position >= self.history.shown(region))
     }
 
@@ -310,8 +310,8 @@ impl ManagedState {
                 self.history.loss_ms(side.fork.unwrap_or(position).min(position), end)
             };
         }
-        match side.standing {
-            Standing::Copy => self.history.loss_ms(position, end),
+        match side.relation {
+            Relation::Copy => self.history.loss_ms(position, end),
             _ => None,
         }
     }

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use baton_lease::{Coverage, Fault, Grant, Health, Lease, Observation, Promises, Side, Status};
+use baton_lease::{Coverage, Fault, Grant, Lease, Observation, Ports, Promises, Side, Status};
 use baton_plan::duration::describe;
 use baton_plan::plan::LeaseChange;
 
@@ -38,7 +38,7 @@ impl State {
 
     /// Whether the check has denied a side whose server listens again. A quick answer keeps `down` from firing.
     pub fn may_have_restarted(&self, name: &str, region: &str) -> bool {
-        self.services.side(name, region).is_some_and(|side| side.history.health == Health::Serving)
+        self.services.side(name, region).is_some_and(|side| side.history.health == Ports::Serving)
             && self.records().down_since_ms(name, region).is_some()
     }
 
@@ -50,7 +50,7 @@ impl State {
         let terms = match (permit.grant, lease.timer_ms()) {
             (Grant::Released, _) => "being removed".to_owned(),
             (Grant::Revoked, _) => format!("revoked from {holder}"),
-            _ if lease.health(permit.holder) == Health::RunOut => format!("has run out in {holder}"),
+            _ if lease.health(permit.holder) == Ports::RunOut => format!("has run out in {holder}"),
             (_, Some(ms)) => format!("held by {holder}, for {} at a time", describe(ms)),
             (_, None) if let [other] = Vec::from_iter(permit.others().iter())[..] => {
                 format!("held by {holder}, untimed until {} can take over", lease.regions()[other])
@@ -152,9 +152,9 @@ impl State {
             (what, on_host)
         } else if self.is_being_moved(name) || self.services.is_managed(name) {
             return None;
-        } else if is_active && matches!(health, Health::Closed | Health::Following) {
+        } else if is_active && matches!(health, Ports::Closed | Ports::Following) {
             (format!("{name} is active in {region}, but has no permit there"), set)
-        } else if health == Health::Closed && self.records().active(name).next().is_some() {
+        } else if health == Ports::Closed && self.records().active(name).next().is_some() {
             let rebuild = self.plans_changing(name).into_iter().filter(|plan| self.only_rejoins(plan));
             let next = rebuild.map(|plan| format!("baton run start {plan}")).next();
             let what = format!("{name} is closed in {region} until a step with `follows` has made it a copy");

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use baton_lease::Health;
+use baton_lease::Ports;
 use baton_plan::Plan;
 use baton_plan::automation::Kind;
 use baton_plan::service::{Service, lock_of_service};
@@ -56,7 +56,7 @@ impl State {
                 is_active: (!matches!(activity, Activity::Unknown(_)))
                     .then_some(*activity == Activity::Active),
                 reason: self.describe_side(region, side).filter(|_| record.managed().is_none()),
-                is_silent: facts.is_silent(region) && side.history.health != Health::Serving,
+                is_silent: facts.is_silent(region) && side.history.health != Ports::Serving,
             })
         };
         let regions: Vec<RegionStatus> = service.regions.iter().filter_map(status).collect();
@@ -244,10 +244,10 @@ impl State {
                     .to_owned()
             }
             Activity::Active => match side.history.health {
-                Health::Unheard => "its keeper is not heard, so its ports may be closed",
-                Health::Down => "its keeper says that clients reach no server",
-                Health::RunOut => "its lease has run out, so its ports are closed",
-                Health::Closed | Health::Following => "it has no permit",
+                Ports::Unheard => "its keeper is not heard, so its ports may be closed",
+                Ports::Down => "its keeper says that clients reach no server",
+                Ports::RunOut => "its lease has run out, so its ports are closed",
+                Ports::Closed | Ports::Following => "it has no permit",
                 _ => return None,
             }
             .to_owned(),

@@ -1,6 +1,6 @@
 //! Chooses an agent for a step, and creates the attempt.
 
-use baton_lease::Health;
+use baton_lease::Ports;
 use baton_plan::params::is_region;
 use baton_plan::plan::StepIndex;
 use baton_plan::reference::Template;
@@ -72,7 +72,7 @@ impl Transition<'_> {
     /// Whether an optional stop would only wait for a dead agent, while the side is closed already.
     fn is_futile_stop(&self, index: StepIndex, region: &str) -> bool {
         let has_run_out = |service: &str| {
-            self.services.side(service, region).is_some_and(|side| side.history.health == Health::RunOut)
+            self.services.side(service, region).is_some_and(|side| side.history.health == Ports::RunOut)
         };
         self.step(index).optional
             && self.run.steps[index].attempts.is_empty()

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use baton_lease::Health;
+use baton_lease::Ports;
 use baton_plan::plan::StepIndex;
 use baton_plan::service::Service;
 use baton_plan::since::Rules;
@@ -351,10 +351,10 @@ impl Services {
             match side.history.health {
                 _ if !side.may_be_active() => side.history.stopped.or(Some(at.stamp)),
                 _ if has_gap => None,
-                Health::Down | Health::RunOut => side.history.stopped.or(Some(at.stamp)),
-                Health::Closed => side.history.stopped,
+                Ports::Down | Ports::RunOut => side.history.stopped.or(Some(at.stamp)),
+                Ports::Closed => side.history.stopped,
                 // Another stop changes nothing, and an activation has cleared the time.
-                Health::Unwatched if matches!(side.activity, Activity::Unknown(Doubt::Attempt { .. })) => {
+                Ports::Unwatched if matches!(side.activity, Activity::Unknown(Doubt::Attempt { .. })) => {
                     side.history.stopped
                 }
                 _ => None,

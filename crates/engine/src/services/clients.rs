@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use baton_lease::{HEARD_TIMEOUT_MS, Health};
+use baton_lease::{HEARD_TIMEOUT_MS, Ports};
 
 use crate::clients::Clients;
 use crate::services::standing::Records;
@@ -62,8 +62,8 @@ impl Records<'_> {
             _ if history.denied_ms == Some(since_ms) => {
                 service.check.as_ref().map_or(0, |check| check.interval_ms)
             }
-            Health::RunOut => service.lease_ms.unwrap_or(0),
-            Health::Unheard => HEARD_TIMEOUT_MS,
+            Ports::RunOut => service.lease_ms.unwrap_or(0),
+            Ports::Unheard => HEARD_TIMEOUT_MS,
             _ => 0,
         };
         Some(since_ms.saturating_sub(lead_ms + NOTICE_MS))

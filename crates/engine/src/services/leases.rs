@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
-use baton_lease::{Health, Lease, Observation, Status};
+use baton_lease::{Lease, Observation, Ports, Status};
 use baton_plan::service::{Service, lock_of_service};
 use baton_plan::since::Rules;
 
@@ -41,10 +41,10 @@ impl Side {
     pub(super) fn down_with_lease_ms(&self) -> Option<u64> {
         let history = &self.history;
         let is_denied = self.activity == Activity::Unknown(Doubt::Drift { found_active: false });
-        let is_down = matches!(history.health, Health::Down | Health::RunOut)
+        let is_down = matches!(history.health, Ports::Down | Ports::RunOut)
             && (is_denied || self.activity == Activity::Active);
         let denied_ms = if is_denied { history.denied_ms } else { None };
-        if history.health == Health::Serving {
+        if history.health == Ports::Serving {
             // A server that listens again gets the full time, and is starting while its check cannot tell.
             if history.check_failure.is_some() {
                 return None;
@@ -138,7 +138,7 @@ impl Services {
                 let health = lease.side_in(region).map(|side| lease.health(side)).unwrap_or_default();
                 if history.health != health {
                     (history.health, history.health_since_ms) = (health, at.stamp.time_ms);
-                    history.has_own_writes &= !matches!(health, Health::Following | Health::Serving);
+                    history.has_own_writes &= !matches!(health, Ports::Following | Ports::Serving);
                 }
             }
             if let Some(managed) = &mut record.managed {
@@ -159,13 +159,13 @@ impl Records<'_> {
             && self
                 .services
                 .lease((name, region))
-                .is_some_and(|(lease, side)| lease.health(side) == Health::Following)
+                .is_some_and(|(lease, side)| lease.health(side) == Ports::Following)
     }
 
     /// Whether the keeper of a side without a permit is heard, and has closed it.
     pub(super) fn is_kept_closed(&self, key: SideKey<'_>) -> bool {
         self.services.lease(key).is_some_and(|(lease, side)| {
-            lease.health(side) == Health::Closed
+            lease.health(side) == Ports::Closed
                 && lease.keeper(side).is_some_and(|keeper| !keeper.is_open)
                 && !lease.coverage(side).has_gap()
         })
@@ -247,7 +247,7 @@ impl Records<'_> {
             )));
         };
         let may_write = |side: &usize| {
-            lease.health(*side) == Health::Closed
+            lease.health(*side) == Ports::Closed
                 && lease.keeper(*side).map_or(!lease.is_declared_off(*side), |keeper| keeper.is_listening)
         };
         if new.lease_ms.is_some() {

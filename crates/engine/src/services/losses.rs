@@ -1,6 +1,6 @@
 //! What a side would lose of its service's datasets, if it were activated now.
 
-use baton_lease::Health;
+use baton_lease::Ports;
 use baton_plan::dataset::Dataset;
 use baton_plan::params::is_in_site;
 use baton_plan::service::Service;
@@ -61,7 +61,7 @@ impl<'a> Records<'a> {
     /// When its lease closed a side.
     pub(crate) fn closed_at(&self, key: (&str, &str)) -> Option<Stamp> {
         let (lease, side) = self.services.lease(key)?;
-        if !matches!(lease.health(side), Health::RunOut | Health::Closed) || lease.coverage(side).has_gap() {
+        if !matches!(lease.health(side), Ports::RunOut | Ports::Closed) || lease.coverage(side).has_gap() {
             return None;
         }
         let time_ms = lease.closed_ms(side)?;

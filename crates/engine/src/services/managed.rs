@@ -15,7 +15,7 @@ use baton_plan::since::Rules;
 pub use self::obstacle::Obstacle;
 use crate::agents::state::Agent;
 use crate::log::{Moment, MoveCause, Stamp};
-use crate::managed::{ManagedState, Role, Standing, Status, Task, Topology};
+use crate::managed::{ManagedState, Relation, Role, Status, Task, Topology};
 use crate::services::moves::MoveState;
 use crate::services::standing::{Records, Regions};
 use crate::services::state::ServiceState;
@@ -196,7 +196,7 @@ impl<'a> ManagedService<'a> {
 
     /// Whether a side is a copy that receives the writer's commits.
     pub fn follows(&self, region: &str) -> bool {
-        let side = self.record.sides.get(region).filter(|side| side.standing == Standing::Copy);
+        let side = self.record.sides.get(region).filter(|side| side.relation == Relation::Copy);
         self.role(region) == Some(Role::Standby)
             && side.and_then(|side| side.status.as_ref()).is_some_and(|status| status.follows)
     }

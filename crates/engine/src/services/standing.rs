@@ -1,6 +1,6 @@
 //! What the record of a service counts as now. An isolation or a silence is checked each time that it is used.
 
-use baton_lease::Health;
+use baton_lease::Ports;
 use baton_plan::Automation;
 use baton_plan::automation::Kind;
 use baton_plan::params::ParamScope;
@@ -74,9 +74,9 @@ impl Regions<'_> {
     pub(crate) fn serves_as(&self, region: &str, side: &Side, activity: &Activity) -> Serves {
         match activity {
             Activity::Active => match side.history.health {
-                Health::Serving => Serves::Yes,
-                Health::Unwatched if !self.is_silent(region) => Serves::Yes,
-                Health::Down | Health::RunOut | Health::Closed => Serves::No,
+                Ports::Serving => Serves::Yes,
+                Ports::Unwatched if !self.is_silent(region) => Serves::Yes,
+                Ports::Down | Ports::RunOut | Ports::Closed => Serves::No,
                 _ => Serves::CannotTell,
             },
             Activity::Inactive | Activity::Unknown(Doubt::Drift { found_active: false }) => Serves::No,
@@ -181,7 +181,7 @@ impl<'a> Records<'a> {
         if side.activity == Activity::Active && self.is_lost_without_timer((name, region)) {
             return Some(side.history.health_since_ms);
         }
-        if side.history.health != Health::Unwatched {
+        if side.history.health != Ports::Unwatched {
             return side.down_with_lease_ms();
         }
         let is_denied = side.activity == Activity::Unknown(Doubt::Drift { found_active: false });
@@ -213,7 +213,7 @@ impl<'a> Records<'a> {
     /// Since when a side that nothing has stopped on its host has had an agent again, if another side serves or is being activated.
     pub(crate) fn returned_since_ms(&self, name: &str, region: &str) -> Option<u64> {
         let side = self.services.side(name, region).filter(|_| !self.services.is_managed(name))?;
-        if side.history.health == Health::Closed {
+        if side.history.health == Ports::Closed {
             return self.rejoinable_since_ms(name, region);
         }
         let since_ms = side.history.returned_ms?;
@@ -274,7 +274,7 @@ impl Records<'_> {
             Activity::Active | Activity::Inactive => drift,
             // It still has the permit, so no other side has served since its stop.
             Activity::Unknown(Doubt::Drift { found_active: true })
-                if is_active && side.history.health == Health::Serving && has_room() =>
+                if is_active && side.history.health == Ports::Serving && has_room() =>
             {
                 Activity::Active
             }

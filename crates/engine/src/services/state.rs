@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use baton_lease::{Health, Lease};
+use baton_lease::{Lease, Ports};
 use baton_plan::plan::StepIndex;
 use baton_plan::stored::{since_5, since_6};
 use serde::{Deserialize, Serialize};
@@ -152,7 +152,7 @@ pub(crate) struct History {
     /// The stops that Baton has given up and that may still act, by token.
     pub(crate) late_stops: BTreeMap<u64, LateStop>,
     /// What the service's lease shows about its clients, and since when.
-    pub(crate) health: Health,
+    pub(crate) health: Ports,
     pub(super) health_since_ms: u64,
     /// The last opening without a permit that the audit has.
     pub(super) opened_wall_ms: Option<i64>,

@@ -85,8 +85,8 @@ impl Script {
             let data = match service.loss_ms(region) {
                 _ if service.is_whole(region) => "the writer, with all data".to_owned(),
                 _ if service.writer() == Some(region) => "the writer".to_owned(),
-                Some(ms) => format!("{:?}, would lose {ms} ms", side.standing),
-                None => format!("{:?}", side.standing),
+                Some(ms) => format!("{:?}, would lose {ms} ms", side.relation),
+                None => format!("{:?}", side.relation),
             };
             format!("{region}: {role}, {ports}, {data}")
         });

@@ -2,7 +2,7 @@
 
 use baton_engine::managed::{Next, Role};
 use baton_engine::services::Obstacle;
-use baton_lease::Health as Ports;
+use baton_lease::Ports;
 use baton_plan::duration;
 use baton_plan::managed::Job;
 

@@ -1,7 +1,7 @@
 //! The problem of a service that does not serve, and its cause.
 
 use baton_engine::managed::{Commits, Next, Role};
-use baton_lease::Health as Ports;
+use baton_lease::Ports;
 use baton_plan::managed::Job;
 
 use super::advice::{Advice, advise};

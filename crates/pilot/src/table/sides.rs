@@ -1,7 +1,7 @@
 //! The rows for each side other than the writer: they close it, stop it, or make it a copy.
 
-use baton_engine::managed::{Order, Role, Standing, Task};
-use baton_lease::Health as Ports;
+use baton_engine::managed::{Order, Relation, Role, Task};
+use baton_lease::Ports;
 use baton_plan::managed::Job;
 
 use super::{RESTART_GRACE_MS, run};
@@ -17,7 +17,7 @@ const RECOVERY_MS: u64 = 10 * MINUTE_MS;
 const MAX_STARTS: usize = 3;
 
 pub(super) fn close_primary<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
-    let may_write = facts.is(region, Role::Primary) || facts.side(region).standing == Standing::Diverged;
+    let may_write = facts.is(region, Role::Primary) || facts.side(region).relation == Relation::Diverged;
     if may_write && facts.has_data() && facts.service.is_open(region) {
         Verdict::act(Order::Close(region.into()), Why::SecondPrimary)
     } else {
@@ -41,9 +41,9 @@ pub(super) fn stop_primary<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
 /// It does not wait for a writer, because the copy may have to take over.
 pub(super) fn start_copy<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
     let (record, side) = (facts.service.record, facts.side(region));
-    let was_copy = match side.standing {
-        Standing::Copy => true,
-        Standing::Stale => record.has_lineage(region) && !record.is_promoting(),
+    let was_copy = match side.relation {
+        Relation::Copy => true,
+        Relation::Stale => record.has_lineage(region) && !record.is_promoting(),
         _ => false,
     };
     if !was_copy || !facts.is(region, Role::Stopped) {
@@ -101,7 +101,7 @@ fn is_obsolete(facts: &Facts<'_>, task: &Task) -> bool {
 fn has_had_time_to_connect(facts: &Facts<'_>, region: &str) -> bool {
     let (side, writer) = (facts.side(region), facts.side(facts.writer));
     let may_connect =
-        facts.service.record.has_lineage(region) && matches!(side.standing, Standing::Copy | Standing::Stale);
+        facts.service.record.has_lineage(region) && matches!(side.relation, Relation::Copy | Relation::Stale);
     let patience_ms = match facts.service.role(region) {
         None => return false,
         Some(Role::Starting) => RECOVERY_MS,
@@ -116,7 +116,7 @@ fn may_change(facts: &Facts<'_>, region: &str) -> bool {
     // Whatever keeps clients from the writer can keep the copy from it too, and that copy may have to take over.
     let is_successor = facts.fails_clients() && service.obstacle(region).is_none();
     // Of the copies that could take over, one at a time is changed.
-    let is_copy = |region: &str| record.sides.get(region).is_some_and(|side| side.standing == Standing::Copy);
+    let is_copy = |region: &str| record.sides.get(region).is_some_and(|side| side.relation == Relation::Copy);
     let is_queued =
         is_copy(region) && record.tasks.values().any(|task| task.job == Job::Follow && is_copy(&task.side));
     service.has_keeper(region) && !facts.side(region).has_own_commits() && !is_successor && !is_queued

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use baton_engine::managed::{Commits, Order, Role};
-use baton_lease::Health as Ports;
+use baton_lease::Ports;
 use baton_plan::managed::Job;
 
 use super::{RESTART_GRACE_MS, run};

@@ -9,7 +9,7 @@ use baton_plan::service::ServiceDefault;
 
 use crate::apply::start::Start;
 use crate::log::{Answer, Mode, Moment, Rejection, Reply, Request, SYSTEM_OPERATOR, Stamp};
-use crate::managed::{Commits, Order, Question, Report, Role, Standing, Task};
+use crate::managed::{Commits, Order, Question, Relation, Report, Role, Task};
 use crate::run::state::{Heading, Run};
 use crate::services::managed::ManagedService;
 use crate::state::State;
@@ -227,7 +227,7 @@ fn may_adopt(service: &ManagedService<'_>, region: &str) -> bool {
 /// How the lease opens a side, if that is safe.
 fn opening(service: &ManagedService<'_>, region: &str) -> Option<fn(&mut Lease, baton_lease::Side, u64)> {
     let is_copy =
-        service.writer() != Some(region) && service.record.sides.get(region)?.standing == Standing::Copy;
+        service.writer() != Some(region) && service.record.sides.get(region)?.relation == Relation::Copy;
     match service.role(region)? {
         Role::Primary if service.is_whole(region) => Some(Lease::claim),
         Role::Standby if is_copy => Some(Lease::note_following),

@@ -1,11 +1,11 @@
 //! Applies what people ask of a managed service: a move, a pause, a loss, or a side's word.
 
-use baton_lease::{Health, Lease};
+use baton_lease::{Lease, Ports};
 use baton_plan::managed::Job;
 use baton_plan::params::is_in_site;
 
 use crate::log::{Answer, Mode, Moment, MoveRequest, MoveResult, Rejection, Reply, Request, ServiceMove};
-use crate::managed::{Acceptance, Pause, Role, Standing, Task, Topology, Wish};
+use crate::managed::{Acceptance, Pause, Relation, Role, Task, Topology, Wish};
 use crate::services::managed::{ManagedService, Obstacle};
 use crate::state::State;
 
@@ -29,7 +29,7 @@ impl State {
             Wish::Discard(region) => {
                 self.require_side(name, region)?;
                 let is_copy =
-                    service.record.sides.get(region).is_some_and(|side| side.standing == Standing::Copy);
+                    service.record.sides.get(region).is_some_and(|side| side.relation == Relation::Copy);
                 if !service.file.has_data()
                     || service.writer().is_none_or(|writer| writer == region)
                     || is_copy && service.follows(region)
@@ -115,7 +115,7 @@ impl State {
             .writer()
             .ok_or_else(|| format!("its primary is not known; see `baton service show {name}`"))?;
         let is_served =
-            service.lease_of(from).is_none_or(|(lease, side)| lease.health(side) == Health::Serving);
+            service.lease_of(from).is_none_or(|(lease, side)| lease.health(side) == Ports::Serving);
         let serves = is_served
             && service.role(from) == Some(Role::Primary)
             && (!service.file.has_data() || service.is_whole(from));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use baton_lease::Health;
+use baton_lease::Ports;
 use baton_plan::automation::{Kind, ServiceCondition, ServiceEvent, Trigger, When};
 use baton_plan::plan::Action;
 use baton_plan::service::lock_of_service;
@@ -71,7 +71,7 @@ impl State {
             let Some((since_ms, cause)) = self.cause_on_side(at, condition, side) else { continue };
             let due_ms = match self.health_of(&condition.service, region) {
                 // The lease has waited for the side already.
-                Health::RunOut => since_ms,
+                Ports::RunOut => since_ms,
                 _ => since_ms.saturating_add(condition.after_ms),
             };
             if due_ms > at.stamp.time_ms {
@@ -104,13 +104,13 @@ impl State {
                 .wall_ms
                 .checked_sub_unsigned(at.stamp.time_ms.saturating_sub(served_ms.unwrap_or(since_ms)));
             let text = match self.health_of(name, region) {
-                Health::RunOut => format!("the lease of {name} in {region} has run out"),
+                Ports::RunOut => format!("the lease of {name} in {region} has run out"),
                 _ => format!("{name} is down in {region}"),
             };
             return Some((since_ms, Cause { text, labels, began_wall_ms, began_ms: Some(since_ms) }));
         }
         let text = match self.health_of(name, region) {
-            Health::Closed => format!("{region} answers, and {name} is closed there"),
+            Ports::Closed => format!("{region} answers, and {name} is closed there"),
             _ => format!("{region} answers again, and nothing has stopped {name} on its host"),
         };
         Some((
@@ -119,7 +119,7 @@ impl State {
         ))
     }
 
-    fn health_of(&self, name: &str, region: &str) -> Health {
+    fn health_of(&self, name: &str, region: &str) -> Ports {
         self.services.side(name, region).map(|side| side.history.health).unwrap_or_default()
     }
 

@@ -1,6 +1,6 @@
 //! Guard rule 16: no side is activated with a loss that is unknown or beyond the objective, and none is stopped for such a side.
 
-use baton_lease::Health;
+use baton_lease::Ports;
 use baton_plan::plan::{Action, LeaseChange, StepIndex};
 
 use crate::log::Direction;
@@ -108,9 +108,9 @@ impl Transition<'_> {
             self.earlier_activity(index, stop, all).unwrap_or_else(|| regions.activity(region, side));
         let is_silent = regions.is_silent(region) || self.contacts.is_falling_silent(region, self.now_ms());
         match side.history.health {
-            Health::Closed => false,
+            Ports::Closed => false,
             _ if self.is_revocation(index) => *activity != Activity::Inactive,
-            Health::RunOut | Health::Unheard => *activity == Activity::Active && !is_silent,
+            Ports::RunOut | Ports::Unheard => *activity == Activity::Active && !is_silent,
             _ => regions.serves_as(region, side, activity) == Serves::Yes,
         }
     }

@@ -6,7 +6,7 @@ use baton_plan::managed::{Job, Verb};
 use baton_plan::plan::StepIndex;
 
 use crate::log::Mode;
-use crate::managed::{Role, ShareChange, Standing, Task};
+use crate::managed::{Relation, Role, ShareChange, Task};
 use crate::run::reason::Reason;
 use crate::run::step::Status;
 use crate::schedule::blocker::Blocker;
@@ -279,7 +279,7 @@ impl Judge<'_> {
             service.record.sides.iter().filter(|(region, _)| from != side && ![from, side].contains(region));
         let mut better = sides.filter(|(region, own)| match service.obstacle(region) {
             Some(Obstacle::NoAnswer) => {
-                own.standing == Standing::Copy && own.failure.is_none() && service.has_keeper(region)
+                own.relation == Relation::Copy && own.failure.is_none() && service.has_keeper(region)
             }
             obstacle => obstacle.is_none() && service.rank(region) < service.rank(side),
         });
@@ -295,7 +295,7 @@ impl Judge<'_> {
             self.wait(PATIENCE_MS, format!("{from} is not known to be a primary with all data"))
         })?;
         let own = service.record.sides.get(side);
-        let is_allowed = own.is_some_and(|own| own.standing != Standing::Diverged || own.may_discard);
+        let is_allowed = own.is_some_and(|own| own.relation != Relation::Diverged || own.may_discard);
         require(is_allowed, || refuse(format!("{side} may have commits that nobody has agreed to discard")))?;
         self.close(side)
     }

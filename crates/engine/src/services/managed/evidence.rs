@@ -1,6 +1,6 @@
 //! For how long the writer has seemed to serve, while its canary failed and no client committed.
 
-use baton_lease::Health;
+use baton_lease::Ports;
 
 use super::ManagedService;
 use crate::managed::{Commits, Role, Status};
@@ -12,7 +12,7 @@ impl ManagedService<'_> {
         let side = self.record.sides.get(writer)?;
         let is_open = self
             .lease_of(writer)
-            .is_none_or(|(lease, own)| matches!(lease.health(own), Health::Serving | Health::Unwatched));
+            .is_none_or(|(lease, own)| matches!(lease.health(own), Ports::Serving | Ports::Unwatched));
         let is_blocked = side.status.as_ref().is_some_and(|status| status.commits == Some(Commits::Blocked));
         let should_commit = side.failure.is_some() || self.role(writer) == Some(Role::Primary) && !is_blocked;
         let changes =

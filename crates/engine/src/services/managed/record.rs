@@ -4,7 +4,7 @@ use baton_plan::managed::Job;
 use baton_plan::service::Service;
 
 use crate::log::Moment;
-use crate::managed::{ManagedState, Standing, Task, Topology};
+use crate::managed::{ManagedState, Relation, Task, Topology};
 use crate::services::state::{Activity, Doubt, Services};
 
 impl Services {
@@ -75,7 +75,7 @@ impl Services {
                 .sides
                 .iter_mut()
                 .filter(|(region, _)| diverged.contains(region))
-                .for_each(|(_, side)| side.standing = Standing::Diverged);
+                .for_each(|(_, side)| side.relation = Relation::Diverged);
         });
     }
 }
@@ -89,7 +89,7 @@ fn digest(record: &ManagedState) -> impl PartialEq + use<> {
             .filter(|_| side.failure.is_none())
             .map(|status| (status.role, status.follows, status.commits, status.awaits.clone()));
         let share = (side.share.percent, side.share.drained_by.is_some(), side.share.is_sick);
-        (answer, side.is_current(), side.standing, side.is_whole, side.may_discard, share)
+        (answer, side.is_current(), side.relation, side.is_whole, side.may_discard, share)
     });
     (
         record.writer.clone(),

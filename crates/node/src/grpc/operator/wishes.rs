@@ -6,7 +6,7 @@ use baton_api::{SteerServiceRequest, SteerServiceResponse};
 use baton_engine::managed::Wish;
 use baton_engine::{Answer, Command, State};
 use baton_identity::accept::Caller;
-use baton_lease::{Grant, Health, RENEW_INTERVAL_MS};
+use baton_lease::{Grant, Ports, RENEW_INTERVAL_MS};
 use baton_plan::since;
 use baton_storage::log::random_id;
 use tokio::time::{Instant, sleep};
@@ -91,7 +91,7 @@ impl OperatorService {
 fn timed_holder(state: &State, name: &str) -> Option<String> {
     let lease = state.managed(name, state.stamp).filter(|service| service.record.pause.is_none())?.lease?;
     let holder = lease.permit().filter(|permit| matches!(permit.grant, Grant::Timed(_)))?.holder;
-    (lease.health(holder) != Health::RunOut).then(|| lease.regions()[holder].clone())
+    (lease.health(holder) != Ports::RunOut).then(|| lease.regions()[holder].clone())
 }
 
 /// Why the servers and keepers of a paused service cannot be stopped yet.
