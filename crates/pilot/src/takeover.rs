@@ -85,9 +85,20 @@ impl<'a> Facts<'a> {
     /// A side that may have more data than this one, and that only needs to start to show it.
     pub(crate) fn stopped_rival(&self, side: &str) -> Option<&'a str> {
         self.regions().filter(|region| *region != side).find(|region| {
-            let is_stopped = matches!(self.service.role(region), Some(Role::Stopped | Role::Starting));
-            let may_have_more = self.side(region).position().is_none() || self.service.is_whole(region);
-            is_stopped && may_have_more && !self.has_just_failed(Job::Start, region)
+            let is_unmeasured = self.side(region).position().is_none();
+            let may_have_more = match self.service.role(region) {
+                Some(Role::Primary | Role::Standby) => false,
+                Some(Role::Stopped | Role::Starting) => is_unmeasured || self.service.is_whole(region),
+                // A server that loads its data may not answer.
+                None => {
+                    is_unmeasured
+                        && !self
+                            .service
+                            .lease_of(region)
+                            .is_some_and(|(lease, own)| lease.is_declared_off(own))
+                }
+            };
+            may_have_more && !self.has_just_failed(Job::Start, region)
         })
     }
 

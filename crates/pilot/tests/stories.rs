@@ -94,6 +94,11 @@ fn a_stopped_side_with_unknown_data_is_not_said_to_have_less() {
     assert!(text.contains("east is stopped, and may have more data"), "{text}");
     assert_eq!(question(&world).next, "on the host in east: start the server of shop");
 
+    let mut unheard = world.clone();
+    unheard.strike(Fault::KillAgent(0));
+    unheard.wait(20_000);
+    assert_eq!(question(&unheard).next, "on the host in east: systemctl status baton-agent");
+
     world.hosts[0].server.start(Setting::Guarded);
     world.wait(10_000);
     assert_eq!(question(&world).next, "baton service move shop --to east --accept-loss");

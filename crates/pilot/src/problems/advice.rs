@@ -29,14 +29,18 @@ pub(super) fn advise<'a>(facts: &Facts<'a>, why: Why<'a>) -> Advice<'a> {
     let Next::AcceptLoss(name, side) = plain.next else { return plain };
     let Some(rival) = facts.stopped_rival(side) else { return plain };
     let text = format!(
-        "{}. {}, and may have more data. Only if it cannot start, accept the loss with `{}`",
+        "{}. {}, and may have more data. Baton compares the sides once it runs. Only if it cannot start, accept the loss with `{}`",
         plain.text.unwrap_or_default(),
         describe(facts, rival),
         plain.next
     );
-    // Baton starts the writer itself.
-    let needs_start = rival != facts.writer && facts.is(rival, Role::Stopped);
-    advice(text, if needs_start { Next::StartServer(name, rival) } else { show(facts) })
+    let next = match facts.service.role(rival) {
+        _ if !facts.service.has_agent(rival) => facts.service.remedy(rival, Obstacle::NoAgent),
+        // Baton starts the writer itself.
+        Some(Role::Stopped) if rival != facts.writer => Next::StartServer(name, rival),
+        _ => show(facts),
+    };
+    advice(text, next)
 }
 
 fn render<'a>(facts: &Facts<'a>, why: Why<'a>) -> Advice<'a> {
@@ -125,7 +129,8 @@ fn advise_despite<'a>(
     lesser: Option<&str>,
 ) -> Advice<'a> {
     let service = &facts.service;
-    let next = service.remedy(side, obstacle);
+    let next =
+        if obstacle == Obstacle::NoKeeper { Next::CheckKeeper(side) } else { service.remedy(side, obstacle) };
     let way_out = match (&next, lesser) {
         (Next::AcceptLoss(..), Some(other)) if facts.side(other).position().is_some() => {
             format!(". {other} has less data")
@@ -136,6 +141,7 @@ fn advise_despite<'a>(
                 Next::AcceptLoss(service.name, facts.writer)
             )
         }
+        _ if obstacle == Obstacle::NoKeeper => String::new(),
         _ => explain_fence(&next),
     };
     advice(format!("Baton does not fail over, because {}{way_out}", service.describe(side, obstacle)), next)
