@@ -71,3 +71,12 @@ fn the_failures_of_the_canary_outlast_a_restart_of_a_sender_or_of_the_server() {
         );
     }
 }
+
+#[test]
+fn a_restart_that_serves_nobody_does_not_end_the_outage() {
+    let story = [(Block(0), 8000), (CrashAndRecover(0), 60_000)];
+    for world in play(since::KEPT_EVIDENCE, Setting::WithCanary, &story) {
+        let outages = &world.state.service("shop").unwrap().1.clients().outages;
+        assert!(world.commits(1) && outages.len() == 1, "{outages:?}");
+    }
+}

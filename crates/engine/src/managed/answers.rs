@@ -27,7 +27,7 @@ impl SideState {
     }
 
     /// Compares an answer with the one before. `newest` is the highest position that the writer has shown.
-    fn note_answer(&mut self, status: &Status, newest: Option<u64>, asked: Stamp, now: Stamp) {
+    fn note_answer(&mut self, status: &Status, newest: Option<u64>, asked: Stamp, now: Stamp, rules: Rules) {
         let old = self.status.as_ref();
         let is_same = old.is_some_and(|old| (old.role, old.follows) == (status.role, status.follows));
         if !self.is_current() || self.failure.is_some() || !is_same {
@@ -36,7 +36,14 @@ impl SideState {
         if old.is_some_and(|old| old.role != status.role) {
             self.restarted_ms = now.time_ms;
         }
-        if old.is_some_and(|old| old.activity() < status.activity()) {
+        let has_committed = |old: &Status| {
+            if rules.keeps_evidence() {
+                status.has_committed_since(old)
+            } else {
+                old.activity() < status.activity()
+            }
+        };
+        if old.is_some_and(has_committed) {
             self.committed_ms = now.time_ms;
         }
         let was_heard = self.failure.is_none() && asked.time_ms < self.answered_ms + MAX_GAP_MS;
@@ -73,7 +80,7 @@ impl ManagedState {
             Ok(status) => status,
             Err(why) => return side.note_failure(why, asked, now),
         };
-        side.note_answer(&status, self.history.newest(), asked, now);
+        side.note_answer(&status, self.history.newest(), asked, now, rules);
         let is_writer = self.writer.as_deref() == Some(region);
         let has_clients = match &status.traffic {
             Some(traffic) => side.share.is_in() == Some(true) && traffic.errors < traffic.requests.max(1),

@@ -190,8 +190,14 @@ impl Status {
     }
 
     /// A number that grows when a client commits.
-    pub(crate) fn activity(&self) -> Option<u64> {
+    pub(super) fn activity(&self) -> Option<u64> {
         self.committed.or(self.position)
+    }
+
+    /// Whether a client has committed since an earlier answer. A start moves the position too, and changes which outputs there are.
+    pub(crate) fn has_committed_since(&self, old: &Status) -> bool {
+        let is_comparable = self.role == old.role && self.committed.is_some() == old.committed.is_some();
+        is_comparable && old.activity() < self.activity()
     }
 
     /// Whether both belong to one database. The part of a lineage before a `/` never changes.

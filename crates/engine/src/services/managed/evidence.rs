@@ -44,11 +44,10 @@ impl ManagedService<'_> {
         }
     }
 
-    /// The same if a side gives this answer now. Only two answers of a running primary can show a client's commit.
+    /// The same if a side gives this answer now.
     pub(crate) fn unserved_after_ms(&self, region: &str, answer: Option<&Status>) -> u64 {
-        let activity = |status: &Status| status.activity().filter(|_| status.role == Role::Primary);
-        let before = self.record.sides.get(region).and_then(|side| activity(side.status.as_ref()?));
-        let has_committed = before.is_some() && before < answer.and_then(activity);
+        let before = self.record.sides.get(region).and_then(|side| side.status.as_ref());
+        let has_committed = answer.zip(before).is_some_and(|(new, old)| new.has_committed_since(old));
         if has_committed || self.writer() != Some(region) { 0 } else { self.unserved_ms() }
     }
 }
