@@ -123,6 +123,11 @@ impl<'a> Facts<'a> {
         !is_coming_up && (has_failed || self.keeps_crashing())
     }
 
+    /// Whether time alone makes a writer that does not serve need a successor.
+    pub(crate) fn is_failing_over_soon(&self) -> bool {
+        !self.condition.is_open() || self.canary.witnesses().count() >= MIN_WITNESSES
+    }
+
     /// The senders that were not served for long enough, while the writer was open and nobody committed.
     fn witnesses(&self) -> impl Iterator<Item = &'a CanaryFailure> {
         self.canary.witnesses().filter(|failure| {

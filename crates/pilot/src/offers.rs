@@ -84,6 +84,7 @@ pub(crate) fn is_helping(facts: &Facts<'_>, rulings: &[Ruling<'_>]) -> bool {
             Why::Takeover(Takeover::Obstructed(side, Obstacle::NoAnswer)) => {
                 facts.side(side).failure.is_none()
             }
+            Why::Takeover(Takeover::Possible(_)) => facts.may_fail_over() && facts.is_failing_over_soon(),
             _ => ruling.row.is_some(),
         })
 }

@@ -44,6 +44,8 @@ pub(crate) fn find<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Finding> {
             "the server of {name} in {region} belongs to {other} too, so each service can destroy the data of the other. Correct one of the files"
         );
         all.push(finding(true, text, Next::Apply));
+        // A keeper that is told to protect one port twice does not start.
+        return all;
     }
     all.extend(of_keepers(facts));
     all

@@ -110,7 +110,7 @@ pub fn describe_side(service: &Service, region: &str) -> Option<(Duty, String)> 
         Some(_) if side.sick => (Duty::Fails, "sick".to_owned()),
         Some(100) => (Duty::Serves, "active".to_owned()),
         Some(share) => (Duty::Serves, format!("{share} % of its share")),
-        None if side.primary && role == "standby" => (Duty::Fails, "not promoted yet".to_owned()),
+        None if side.primary && role == "standby" => (Duty::Fails, "runs as a standby".to_owned()),
         None if side.primary && service.health() == Health::Down => (Duty::Fails, "primary, down".to_owned()),
         None if side.primary && may_be_down(service) => (Duty::Fails, "primary, unknown".to_owned()),
         // The health of a paused service does not say whether it serves.
