@@ -98,6 +98,8 @@ else
   # After a start, the server knows only how much it has replayed.
   [ -n "$source" ] || position=$(printf '%s\n' "$position" "$(end_of_log)" | sort -n | tail -n 1)
 fi
+[ "$role/$BATON_PARAM_SYNCHRONOUS/$commits$BATON_PARAM_STANDBYS" != primary/true/ ] ||
+  output "warning=a commit may miss the copy, because a receiver that is no side fits synchronous_standby_names, or because synchronous_commit is not on for all; see pg_stat_replication, and name only the sides in that setting"
 [ "$subscribes" = f ] ||
   output "warning=a failover can lose rows of this server's subscriptions, because a closed primary goes on consuming them; disable them, or let another server subscribe"
 find_lineage "$system"
