@@ -113,10 +113,13 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
             let text = format!("is paused, and does not fail over until `baton service resume {name}`");
             let exit = output::print(&Changed::of(result, text), change.output)?;
             // The pause has succeeded, even if this read fails.
-            if let Ok(details) = client.get_service(&name, false).await
-                && let Some(warning) = pause_warning(&name, &details.service.sides)
-            {
-                stderr::notice(&warning, change.output.format);
+            if let Ok(details) = client.get_service(&name, false).await {
+                let runs = details.service.work.iter().map(|work| {
+                    format!("warning: {} had begun before the pause, and still {}", work.run, work.purpose)
+                });
+                for warning in runs.chain(pause_warning(&name, &details.service.sides)) {
+                    stderr::notice(&warning, change.output.format);
+                }
             }
             Ok(exit)
         }
