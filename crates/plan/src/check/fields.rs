@@ -120,7 +120,8 @@ fn list_keys(object: &'static Object, path: &Path<'_>) -> String {
     if names.len() <= 12 {
         return format!("the keys here are {}", names.join(", "));
     }
-    let kind = if std::ptr::eq(object, &TEMPLATE_SPEC) { "StepTemplate." } else { "" };
+    let kinds = [(&TEMPLATE_SPEC, "StepTemplate."), (&SERVICE_SPEC, "Service.")];
+    let kind = kinds.into_iter().find(|(spec, _)| std::ptr::eq(object, *spec)).map_or("", |(_, kind)| kind);
     let path: String =
         path.to_string().split('[').map(|part| part.split_once(']').map_or(part, |(_, rest)| rest)).collect();
     format!("`baton plan explain {kind}{path}` lists the {} keys that are allowed here", names.len())

@@ -1,7 +1,10 @@
 //! Keys of other tools that have no counterpart here, with advice on how to do the same thing.
 
 /// The words, a key that the mapping must have for the advice to apply, and the advice.
-static FOREIGN_KEYS: [(&[&str], &str, &str); 22] = [
+static FOREIGN_KEYS: [(&[&str], &str, &str); 25] = [
+    (&["lasts"], "failover", "write `lease: {lasts: …}`"),
+    (&["agent", "host"], "sides", "write it in each entry of `sides`"),
+    (&["failover"], "rpo", "write it directly under the `spec` of a service"),
     (&["rpo"], "failover", "write `objectives: {rpo: …}` beside `sides`"),
     (&["env", "environment", "vars", "params"], "failover", "write the values under `with`"),
     (
