@@ -8,11 +8,13 @@ use baton_engine::readiness::Scenario;
 use generate::Case;
 use world::{Observed, StartedAs, World};
 
+const SEEDS: u64 = 400;
+
 /// Plays every case both ways, and returns what the plans did by themselves.
 fn compare(alone: StartedAs, other: StartedAs, adjust: impl Fn(&mut Observed)) -> Vec<Observed> {
     let mut observed = Vec::new();
     let mut differences = Vec::new();
-    for seed in 0..crate::scaled(150, 400) {
+    for seed in 0..SEEDS {
         let case = Case::new(seed);
         let [mut expected, mut actual] = [alone, other].map(|started_as| World::play(&case, started_as));
         adjust(&mut expected);
