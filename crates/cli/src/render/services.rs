@@ -70,7 +70,10 @@ impl Data for ServiceDetails {
                     )
                 }),
             ),
-            ("unmeasured:", service.availability.map(|one| one.unmeasured_ms).filter(|ms| *ms > 0).map(describe)),
+            (
+                "unmeasured:",
+                service.availability.map(|one| one.unmeasured_ms).filter(|ms| *ms > 0).map(describe),
+            ),
             ("owner:", service.owner.clone()),
             ("description:", service.description.clone()),
             ("limits:", format_limits(service.limits)),
