@@ -4,7 +4,7 @@
 use std::sync::LazyLock;
 
 use baton_engine::command::{AgentInstance, Join, Request};
-use baton_engine::managed::Status;
+use baton_engine::managed::{Status, Topology};
 use baton_engine::{Batch, Command, Stamp, State, invariants};
 use libfuzzer_sys::fuzz_target;
 
@@ -27,9 +27,10 @@ fuzz_target!(|text: &str| {
     for (answer, region) in text.split("\n\n").zip(REGIONS.into_iter().cycle()) {
         let outputs = answer.lines().filter_map(|line| line.split_once('='));
         let outputs = outputs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
-        for (name, answer) in
-            [("db", Status::parse(&outputs, true)), ("web", Status::parse_traffic(&outputs))]
-        {
+        for (name, answer) in [
+            ("db", Status::parse(&outputs, Topology::Replicated)),
+            ("web", Status::parse(&outputs, Topology::ActiveActive)),
+        ] {
             let asked = next_stamp(&state);
             apply(
                 &mut state,
