@@ -329,4 +329,6 @@ changes! {
     DESCRIBED_DURATIONS = 7 => describes_durations;
     /// The reason for a side without an agent says whether that agent is silent.
     SILENT_AGENTS = 7 => names_silent_agents;
+    /// A child plan that is being undone ends as undone, also if its run is canceled meanwhile.
+    KEPT_CHILD_UNDOS = 7 => keeps_child_undos;
 }

@@ -95,8 +95,14 @@ impl Transition<'_> {
 
     /// Gives the child plans inside a frame the same heading.
     pub(super) fn set_inner_headings(&mut self, frame: usize, heading: Heading) {
+        // An undo cannot be canceled.
+        let keeps_undos =
+            self.run.frames[frame].heading == Heading::Canceling && self.rules.keeps_child_undos();
         for inner in frame + 1..self.run.frames.len() {
             let Some(parent) = self.run.frames[inner].parent else { continue };
+            if keeps_undos && self.run.frames[inner].heading == Heading::Unwinding {
+                continue;
+            }
             if !self.run.frames[inner].ended && self.run.is_within(parent, frame) {
                 self.run.frames[inner].heading = heading;
                 self.run.dirty_steps.mark_frame(inner);
