@@ -8,14 +8,11 @@ mod call;
 pub(crate) mod canary;
 mod dns;
 mod fault;
-pub(crate) mod haproxy;
+mod haproxy;
 mod http;
 mod postgres;
 mod result;
-mod stream;
-mod tls;
 
 pub use act::act;
 pub(crate) use fault::add_fault_limits;
-pub use haproxy::{operate_haproxy, shift_haproxy};
 pub(crate) use result::{ExitMeaning, exit_meaning};

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use baton_api::{Message, ToAgent};
 
-pub use crate::actions::haproxy::stage::receive_from_balancer;
 use crate::attempt::{Assignment, Report};
 use crate::attempt_dir::SupervisorIdentity;
 use crate::journal::{self, Facts};
@@ -13,6 +12,7 @@ use crate::lease::Deadline;
 use crate::ledger::{Decision, Event, Ledger};
 use crate::routes::Routes;
 use crate::session::{self, from_wire};
+pub use baton_drivers::haproxy::receive_from_balancer;
 
 /// Decodes consecutive messages of a leader and applies them. Checks that a step which is not idempotent starts only
 /// after its Begin was accepted.

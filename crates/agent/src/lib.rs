@@ -59,7 +59,7 @@ mod session;
 mod step_output;
 mod supervisor;
 
-pub use actions::{act, operate_haproxy, shift_haproxy};
+pub use actions::act;
 pub use agent::{run, run_and_drain, run_on};
 #[doc(hidden)]
 pub use attempt_dir::inspect_attempt;

@@ -322,6 +322,12 @@ impl State {
             Command::RecordStatus { service, region, asked, answer } => {
                 self.record_status(at, (service, region), *asked, answer)
             }
+            Command::RecordFindings { service, region, asked_ms, answer } => {
+                self.record_findings(at, (service, region), *asked_ms, answer)
+            }
+            Command::RecordProgress { service, token, report } => {
+                self.record_progress(at, service, *token, report)
+            }
             Command::Steer { service, generation, orders, salt } => {
                 self.steer(at, service, *generation, orders, salt)
             }

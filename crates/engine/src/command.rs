@@ -558,4 +558,24 @@ pub enum Command {
         /// All of its requests so far.
         trace: crate::clients::Trace,
     },
+    /// The verb `examine` has answered on a side of a managed service, or has failed.
+    RecordFindings {
+        /// The service.
+        service: String,
+        /// The side.
+        region: String,
+        /// When the leader asked, in cluster time.
+        asked_ms: u64,
+        /// The findings, or why there is no answer.
+        answer: Result<Vec<baton_plan::finding::Finding>, String>,
+    },
+    /// The leader has read the newest progress of a verb.
+    RecordProgress {
+        /// The service.
+        service: String,
+        /// The token of the attempt.
+        token: u64,
+        /// What it has printed last.
+        report: managed::ProgressReport,
+    },
 }

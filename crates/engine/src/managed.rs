@@ -5,6 +5,7 @@
 //! | file | decides or holds |
 //! |---|---|
 //! | `status` | the answer of the verb `status` |
+//! | `progress` | how far a long verb has come |
 //! | `history` | the positions of the writer, and what a copy would lose |
 //! | `state` | the record of one service |
 //! | `share` | the traffic of a side of an active-active service |
@@ -19,6 +20,7 @@ mod changes;
 mod history;
 mod next;
 mod orders;
+mod progress;
 mod share;
 mod state;
 mod status;
@@ -27,8 +29,9 @@ mod topology;
 pub(crate) use answers::Surroundings;
 pub use next::Next;
 pub use orders::{Health, Order, Question, Report, Wish};
+pub use progress::{Progress, ProgressReport};
 pub use share::{FULL_SHARE, Share, Traffic};
 pub(crate) use state::{Acceptance, ShareChange};
-pub use state::{EndedTask, ManagedState, Pause, Relation, SideState, StatusFailure, Task};
+pub use state::{EndedTask, Examination, ManagedState, Pause, Relation, SideState, StatusFailure, Task};
 pub use status::{Commits, Role, Status};
 pub use topology::Topology;

@@ -24,5 +24,6 @@ mod routes;
 mod schedule;
 mod service_checks;
 mod sessions;
+mod sides;
 pub(crate) mod successors;
 pub(crate) mod term;

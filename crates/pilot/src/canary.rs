@@ -5,7 +5,7 @@ use baton_engine::clients::{CanaryFailure, CanaryResult, Clients};
 use baton_engine::managed::Next;
 use baton_plan::canary::Canary;
 
-use crate::finding::{Finding, PATIENCE_MS, finding};
+use crate::concern::{Concern, PATIENCE_MS, concern};
 
 /// For how long an unannounced loss is a problem.
 const LOSS_NOTICE_MS: u64 = 600_000;
@@ -85,7 +85,7 @@ impl<'a> Results<'a> {
 
     /// One problem for each sender that fails. One that has never succeeded calls a person only if all fail.
     /// A failure counts only from `from_ms` on, because a side that has just come back could not have answered earlier.
-    pub(crate) fn findings(&self, from_ms: u64, now_ms: u64) -> Vec<Finding> {
+    pub(crate) fn concerns(&self, from_ms: u64, now_ms: u64) -> Vec<Concern> {
         let name = self.name;
         let of_failure = |(CanaryResult { sender, side, .. }, failure): (&CanaryResult, &CanaryFailure)| {
             let has_worked = self.record.worked.contains_key(sender);
@@ -98,18 +98,18 @@ impl<'a> Results<'a> {
             };
             let needs_person =
                 (has_worked || !self.has_success()) && now_ms >= failure.since_ms.max(from_ms) + PATIENCE_MS;
-            finding(needs_person, text, Next::Show(name))
+            concern(needs_person, text, Next::Show(name))
         };
         let relapses = self.record.keeps_relapsing(now_ms).then(|| {
             let text =
                 format!("{name} was down three times in two minutes, and came back by itself each time");
-            finding(true, text, Next::Show(name))
+            concern(true, text, Next::Show(name))
         });
         self.failures().map(of_failure).chain(relapses).collect()
     }
 
     /// The problem of writes that are missing after recent outages, although no run has announced a loss. A server has broken its promise.
-    pub(crate) fn unannounced_loss(&self, now_ms: u64) -> Option<Finding> {
+    pub(crate) fn unannounced_loss(&self, now_ms: u64) -> Option<Concern> {
         let outages = self.record.outages.iter().filter(|outage| {
             matches!(outage.announced_ms, None | Some(Some(0)))
                 && outage.ended.is_some_and(|ended| now_ms < ended.time_ms + LOSS_NOTICE_MS)
@@ -121,15 +121,15 @@ impl<'a> Results<'a> {
             let text = format!(
                 "{name} lacks {missing} of the writes that it had confirmed to its canary, although Baton expected no loss. A server had not kept them on its disk, or has got older data"
             );
-            finding(true, text, Next::Show(name))
+            concern(true, text, Next::Show(name))
         })
     }
 
     /// The problem of a canary that a region of `from` does not send.
-    pub(crate) fn absence(&self, state: &State) -> Option<Finding> {
+    pub(crate) fn absence(&self, state: &State) -> Option<Concern> {
         let has_agent = |region: &&String| state.agents.has_live_in(region);
         let absent = self.file?.from.iter().find(|region| !has_agent(region))?;
         let text = format!("{absent} has no agent that could send the canary of {}", self.name);
-        Some(finding(false, text, Next::ListAgents))
+        Some(concern(false, text, Next::ListAgents))
     }
 }

@@ -6,7 +6,7 @@ use baton_engine::{RegionStatus, ServiceStatus, State};
 use baton_plan::shell::quoted;
 
 use crate::canary::Results;
-use crate::finding::{Finding, finding, format_outage};
+use crate::concern::{Concern, concern, format_outage};
 
 const START_BY_HAND: &str = "If you start it by hand, record that";
 
@@ -50,13 +50,13 @@ impl Handwritten<'_> {
 
     /// The page about its canary, unless the engine calls a person by itself.
     pub(crate) fn canary_page(&self) -> Option<String> {
-        let finding =
-            self.canary.findings(0, self.now_ms).into_iter().find(|finding| finding.needs_person)?;
-        (!self.state.is_attended(self.name)).then_some(finding.question.text)
+        let concern =
+            self.canary.concerns(0, self.now_ms).into_iter().find(|concern| concern.needs_person)?;
+        (!self.state.is_attended(self.name)).then_some(concern.question.text)
     }
 
     /// The most urgent first.
-    pub(crate) fn findings(&self) -> Vec<Finding> {
+    pub(crate) fn concerns(&self) -> Vec<Concern> {
         let (state, name) = (self.state, self.name);
         let Some(status) = state.service_status(name) else { return Vec::new() };
         let outage = self.outage(&status);
@@ -66,17 +66,17 @@ impl Handwritten<'_> {
         let own = state.problem_of_side(name, lost.as_deref().unwrap_or_default());
         let others =
             status.problems.into_iter().filter(|problem| Some(problem) != own.as_ref()).map(|problem| {
-                Finding {
+                Concern {
                     region: problem.region,
-                    ..finding(is_reported && !is_told, problem.what, Next::Command(problem.next))
+                    ..concern(is_reported && !is_told, problem.what, Next::Command(problem.next))
                 }
             });
         let canary =
-            self.canary.findings(0, self.now_ms).into_iter().filter(|_| self.health() != Health::Down);
+            self.canary.concerns(0, self.now_ms).into_iter().filter(|_| self.health() != Health::Down);
         outage.into_iter().chain(others).chain(canary).chain(self.canary.absence(state)).collect()
     }
 
-    fn outage(&self, status: &ServiceStatus) -> Option<Finding> {
+    fn outage(&self, status: &ServiceStatus) -> Option<Concern> {
         let (state, name, health) = (self.state, self.name, self.health());
         if health == Health::Serving && state.serves(name) == Some(true) {
             return None;
@@ -89,14 +89,14 @@ impl Handwritten<'_> {
         if let Some(run) = state.run_changing(name) {
             let verb = if run.calls_person() { "waits for a person" } else { "is changing it" };
             let next = Next::ShowRun(&run.id);
-            return Some(finding(run.calls_person(), format!("{text}. {} {verb}", run.id), next));
+            return Some(concern(run.calls_person(), format!("{text}. {} {verb}", run.id), next));
         }
         let is_lost = |side: &&RegionStatus| {
             self.wanted().contains(&&*side.region) && (side.is_silent || health == Health::Down)
         };
         let lost = status.regions.iter().find(is_lost).map(|side| side.region.as_str());
         let (outlook, next) = match lost {
-            _ if health == Health::Serving => return Some(finding(false, text, Next::ListAgents)),
+            _ if health == Health::Serving => return Some(concern(false, text, Next::ListAgents)),
             Some(region) => self.way_out(region),
             // The problem of the side that is in doubt has the remedy.
             None if health == Health::Unknown && !status.problems.is_empty() => return None,
@@ -104,9 +104,9 @@ impl Handwritten<'_> {
         };
         let needs_person =
             health != Health::Paused && (state.has_reported_outage(name) || !state.awaits_trigger(name));
-        Some(Finding {
+        Some(Concern {
             region: lost.map(str::to_owned),
-            ..finding(needs_person, format!("{text}. {outlook}"), next)
+            ..concern(needs_person, format!("{text}. {outlook}"), next)
         })
     }
 

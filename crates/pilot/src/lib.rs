@@ -11,6 +11,7 @@
 //! | How healthy is a service? What do the results of its canary mean? | `health`, `canary` |
 //! | Who sends the canary? When does an outage begin and end? | `clients` |
 //! | What is wrong, and when does that call a person? | `problems`; `handwritten` for services with plans of their own |
+//! | When is `examine` asked? What do its findings mean for the health? | `examination` |
 //! | What can a person do now? Is waiting better? | `offers` |
 //! | What is Baton doing for a service? | `work` |
 //! | Which side of an active-active service gets traffic? | `traffic` |
@@ -18,9 +19,10 @@
 
 mod canary;
 mod clients;
+mod concern;
 mod condition;
+mod examination;
 mod facts;
-mod finding;
 mod handwritten;
 mod health;
 mod needs;
@@ -40,6 +42,7 @@ use baton_engine::{Stamp, State};
 
 pub use crate::clients::{Sample, client_news, lapse_news, senders};
 pub use crate::condition::HANG_LOSS_MS;
+pub use crate::examination::{due_examinations, notes};
 use crate::facts::Facts;
 use crate::health::Judged;
 pub use crate::offers::offers;
@@ -89,20 +92,20 @@ pub fn explain(state: &State, name: &str, now: Stamp) -> Option<String> {
 pub fn decide_by(rows: &[Row], state: &State, name: &str, now: Stamp) -> Option<Decision> {
     let judged = Judged::of(state, name, now)?;
     let health = judged.health();
-    let (mut findings, rulings) = match &judged {
+    let (mut concerns, rulings) = match &judged {
         Judged::Managed(facts) | Judged::ActiveActive(facts) => {
             let rulings = table::consult(rows, facts);
             (problems::find(facts, rulings[0].why), rulings)
         }
-        Judged::Handwritten(one) => (one.findings(), Vec::new()),
+        Judged::Handwritten(one) => (one.concerns(), Vec::new()),
     };
-    let question = findings.iter().find(|one| one.needs_person).map(|one| one.question.clone());
+    let question = concerns.iter().find(|one| one.needs_person).map(|one| one.question.clone());
     // No older question may hide an outage.
-    let outages = findings.len().min(usize::from(health == Health::Down));
-    findings[outages..].sort_by_key(|finding| !finding.needs_person);
-    let problems = Vec::from_iter(findings.into_iter().map(|finding| Problem {
-        region: finding.region,
-        ..Problem::new(finding.question.text, finding.question.next)
+    let outages = concerns.len().min(usize::from(health == Health::Down));
+    concerns[outages..].sort_by_key(|concern| !concern.needs_person);
+    let problems = Vec::from_iter(concerns.into_iter().map(|concern| Problem {
+        region: concern.region,
+        ..Problem::new(concern.question.text, concern.question.next)
     }));
     let health = match health {
         Health::Serving if !problems.is_empty() => Health::Degraded,

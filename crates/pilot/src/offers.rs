@@ -12,7 +12,9 @@ use crate::verdict::{Ruling, Why};
 pub fn offers<'a>(state: &'a State, name: &str, now: Stamp) -> Vec<Next<'a>> {
     let Some(facts) = Facts::of(state, name, now) else { return Vec::new() };
     let name = facts.service.name;
-    if facts.service.record.pause.is_some() {
+    if facts.service.replaced_writer().is_some() {
+        Vec::new()
+    } else if facts.service.record.pause.is_some() {
         vec![Next::Resume(name)]
     } else if facts.service.topology == Topology::ActiveActive {
         [shifts(&facts), vec![Next::Pause(name)]].concat()
@@ -41,7 +43,10 @@ fn moves<'a>(facts: &Facts<'a>) -> Vec<Next<'a>> {
     let service = &facts.service;
     let goals =
         facts.others().filter(|region| service.file.beside.is_none() && service.obstacle(region).is_none());
-    goals.map(|region| Next::Enter(service.name, region)).collect()
+    let is_planned = facts.condition.serves() == Some(true);
+    let is_refused =
+        |region: &str| is_planned && service.objection(region).or(service.objection(facts.writer)).is_some();
+    goals.filter(|region| !is_refused(region)).map(|region| Next::Enter(service.name, region)).collect()
 }
 
 /// The steps that can lose data.

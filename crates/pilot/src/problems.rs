@@ -9,19 +9,19 @@ use baton_engine::managed::{Commits, Next, Pause, Topology};
 use baton_engine::services::Obstacle;
 
 use self::outage::{cause, no_writer, outage};
+use crate::concern::{Concern, concern};
 use crate::condition::Condition;
 use crate::facts::Facts;
-use crate::finding::{Finding, finding};
-use crate::traffic;
 use crate::verdict::Why;
+use crate::{examination, traffic};
 
 /// The most urgent first. `why` is the reason of the table's ruling for the service.
-pub(crate) fn find<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Finding> {
+pub(crate) fn find<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
     let (service, name) = (&facts.service, facts.service.name);
     let mut all = match why {
         Why::Paused if let Some(pause) = &service.record.pause => return of_pause(facts, pause),
         Why::BeingDeleted => {
-            vec![finding(
+            vec![concern(
                 false,
                 format!("{name} is deleted as soon as its keepers have opened their ports"),
                 show(facts),
@@ -31,7 +31,7 @@ pub(crate) fn find<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Finding> {
             let text = format!(
                 "Baton does nothing for {name} until it knows whether a coordinator was restored from an older copy"
             );
-            vec![finding(true, text, Next::ConfirmData)]
+            vec![concern(true, text, Next::ConfirmData)]
         }
         // Only the file can help, and the problem of the keepers says so.
         _ if has_foreign_permit(facts) => Vec::new(),
@@ -43,7 +43,7 @@ pub(crate) fn find<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Finding> {
         let text = format!(
             "the server of {name} in {region} belongs to {other} too, so each service can destroy the data of the other. Correct one of the files"
         );
-        all.push(finding(true, text, Next::Apply));
+        all.push(concern(true, text, Next::Apply));
         // A keeper that is told to protect one port twice does not start.
         return all;
     }
@@ -51,32 +51,40 @@ pub(crate) fn find<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Finding> {
     all
 }
 
-fn of_servers<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Finding> {
+fn of_servers<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
     let mut all = Vec::from_iter(outage(facts, why));
     all.extend(of_sides(facts, facts.others(), own_commits));
     all.extend(of_sides(facts, facts.regions(), verbs::failing_verb));
     if facts.condition.is_open() {
         all.extend(risks::false_claim(facts));
+        all.extend(examination::concerns(facts));
         all.extend(of_sides(facts, facts.others(), risks::no_successor));
         all.extend(risks::while_serving(facts));
     }
     all.extend(risks::warnings(facts));
     if facts.condition.serves() != Some(false) {
         let writer = facts.side(facts.writer);
-        all.extend(facts.canary.findings(writer.since_ms.max(writer.changed_ms), facts.now_ms));
+        all.extend(facts.canary.concerns(writer.since_ms.max(writer.changed_ms), facts.now_ms));
     }
     all.extend(facts.canary.unannounced_loss(facts.now_ms));
     all.extend(facts.canary.absence(facts.state));
     all
 }
 
-fn of_pause(facts: &Facts<'_>, Pause { operator, reason, .. }: &Pause) -> Vec<Finding> {
+fn of_pause(facts: &Facts<'_>, Pause { operator, reason, .. }: &Pause) -> Vec<Concern> {
     let (name, writer, mut all) = (facts.service.name, facts.writer, Vec::new());
+    if facts.service.replaced_writer().is_some() {
+        let back = Next::AcceptLoss(name, facts.service.likely_successor(|_| false).unwrap_or("REGION"));
+        let text = format!(
+            "{name} in {writer} has another database than before the pause, so the pause goes on. `{back}` returns to the old one. If the new one counts, as after an upgrade, say so, and then resume"
+        );
+        all.push(concern(true, text, Next::DeclareActive(name, writer)));
+    }
     if facts.commits() == Some(Commits::Blocked) {
         let text = format!(
             "the commits of {name} wait for a copy that is gone, and the pause keeps Baton from ending that"
         );
-        all.push(finding(true, text, Next::Resume(name)));
+        all.push(concern(true, text, Next::Resume(name)));
     }
     let reason = if reason.is_empty() { String::new() } else { format!(": {reason}") };
     let outage = match facts.condition {
@@ -88,21 +96,21 @@ fn of_pause(facts: &Facts<'_>, Pause { operator, reason, .. }: &Pause) -> Vec<Fi
         }
         Condition::Open(_) => String::new(),
     };
-    all.push(finding(false, format!("{operator} has paused {name}{reason}{outage}"), Next::Resume(name)));
+    all.push(concern(false, format!("{operator} has paused {name}{reason}{outage}"), Next::Resume(name)));
     all.extend(of_sides(facts, facts.others(), own_commits));
     all
 }
 
-fn of_keepers(facts: &Facts<'_>) -> Vec<Finding> {
-    let findings = facts.state.keeper_problems(facts.service.name).into_iter().map(|problem| {
+fn of_keepers(facts: &Facts<'_>) -> Vec<Concern> {
+    let concerns = facts.state.keeper_problems(facts.service.name).into_iter().map(|problem| {
         let heard = problem.region.as_ref().and_then(|region| facts.service.lease_of(region));
         let is_replaced = heard.is_some_and(|(lease, side)| {
             lease.seen().keepers[side].is_some() && lease.keeper(side).is_none()
         });
         let needs_person = is_replaced || has_foreign_permit(facts);
-        Finding { region: problem.region, ..finding(needs_person, problem.what, Next::Command(problem.next)) }
+        Concern { region: problem.region, ..concern(needs_person, problem.what, Next::Command(problem.next)) }
     });
-    findings.collect()
+    concerns.collect()
 }
 
 fn has_foreign_permit(facts: &Facts<'_>) -> bool {
@@ -113,14 +121,14 @@ pub(crate) fn show<'a>(facts: &Facts<'a>) -> Next<'a> {
     Next::Show(facts.service.name)
 }
 
-/// The findings about these sides.
+/// The concerns about these sides.
 fn of_sides<'a>(
     facts: &Facts<'_>,
     regions: impl Iterator<Item = &'a str>,
-    find: fn(&Facts<'_>, &str) -> Option<Finding>,
-) -> Vec<Finding> {
+    find: fn(&Facts<'_>, &str) -> Option<Concern>,
+) -> Vec<Concern> {
     regions
-        .filter_map(|region| Some(Finding { region: Some(region.to_owned()), ..find(facts, region)? }))
+        .filter_map(|region| Some(Concern { region: Some(region.to_owned()), ..find(facts, region)? }))
         .collect()
 }
 
@@ -144,7 +152,7 @@ fn describe(facts: &Facts<'_>, region: &str) -> String {
     }
 }
 
-fn own_commits(facts: &Facts<'_>, region: &str) -> Option<Finding> {
+fn own_commits(facts: &Facts<'_>, region: &str) -> Option<Concern> {
     let (name, writer) = (facts.service.name, facts.writer);
     if !facts.side(region).has_own_commits() {
         return None;
@@ -153,7 +161,7 @@ fn own_commits(facts: &Facts<'_>, region: &str) -> Option<Finding> {
         "{name} in {region} may have commits that {writer} lacks, and nobody has announced their loss"
     );
     Some(if facts.may_discard(region) {
-        finding(
+        concern(
             true,
             format!("{text}. It stays closed until they are discarded"),
             Next::Discard(name, region),
@@ -161,7 +169,7 @@ fn own_commits(facts: &Facts<'_>, region: &str) -> Option<Finding> {
     } else {
         // An outage calls a person by itself.
         let is_unattended = facts.condition.is_open() && !facts.answers(writer);
-        finding(
+        concern(
             is_unattended,
             format!("{text}. Keep its data until the other problems are solved"),
             show(facts),

@@ -25,6 +25,11 @@ impl<'a> Facts<'a> {
         moving.filter(|(_, task)| task.is_automatic && task.from == self.writer && task.side != task.from)
     }
 
+    /// Whether the promotion of the writer stands still, and no canary shows that it has had its effect.
+    pub(crate) fn is_promotion_stuck(&self) -> bool {
+        self.service.record.is_promoting() && self.side(self.writer).is_stuck() && !self.canary.has_success()
+    }
+
     /// Whether `route` has pointed clients at the writer, if the service has that command.
     pub(crate) fn is_routed(&self) -> bool {
         self.service.record.routed.as_deref() == Some(self.writer) || !self.service.file.has_plan(Job::Route)

@@ -30,10 +30,11 @@ pub(crate) enum Rule {
 }
 
 /// The table.
-pub const ROWS: [Row; 17] = [
+pub const ROWS: [Row; 18] = [
     Row { name: "find the first writer", rule: Rule::Service(writer::find_writer) },
     Row { name: "keep a writer that is back", rule: Rule::Service(writer::keep_writer) },
     Row { name: "choose a better successor", rule: Rule::Service(writer::change_successor) },
+    Row { name: "end a promotion that stands still", rule: Rule::Service(writer::end_promotion) },
     Row { name: "wait for a move", rule: Rule::Service(writer::await_move) },
     Row { name: "close a writer that has lost data", rule: Rule::Service(writer::close_damaged_writer) },
     Row { name: "stay beside another service", rule: Rule::Service(writer::stay_beside) },

@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 
 use baton_engine::command::{AgentInstance, AttemptKey, AttemptResult, Join};
 use baton_engine::effect::{AgentAction, Assignment, Call};
+use baton_engine::managed::ProgressReport;
 use baton_engine::step::Outcome;
 use baton_engine::{Command, Effect};
 
+use crate::faults::Fault;
 use crate::world::{REGIONS, World};
 
 const LEASE_MS: u64 = 5000;
@@ -77,7 +79,19 @@ impl World {
         }
         for index in 0..self.hosts[side].agent.attempts.len() {
             let agent = &self.hosts[side].agent;
-            if agent.attempts[index].phase == Phase::Begun && !agent.is_stalled {
+            let is_running = agent.attempts[index].phase == Phase::Begun && !agent.is_stalled;
+            if is_running
+                && agent.attempts[index].verb == "promote"
+                && self.hosts[side].flaw == Some(Fault::StickPromotion(side))
+            {
+                let (token, report) = (
+                    agent.attempts[index].key.token,
+                    ProgressReport::parse("progress: 7 it waits for its archive").unwrap(),
+                );
+                if is_heard && self.state.rules().records_progress() {
+                    self.propose(Command::RecordProgress { service: "shop".into(), token, report });
+                }
+            } else if is_running {
                 let Attempt { verb, environment, .. } = agent.attempts[index].clone();
                 let code = self.perform(side, &verb, &environment).err().unwrap_or(0);
                 let outcome = if code == 0 { Outcome::Succeeded } else { Outcome::Failed };

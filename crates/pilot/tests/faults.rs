@@ -11,6 +11,7 @@ use crate::world::{REGIONS, Setting, World};
 /// How long a server recovers after a bad crash. That is longer than a failover takes.
 const RECOVERY_MS: u64 = 20_000;
 const NOTICE_MS: u64 = 8000;
+pub(crate) const EXAMINE_MS: u64 = 61_000;
 const BOOT_MS: u64 = 2000;
 /// How many commits an older disk has. It lacks more than the objective.
 const OLD_COMMITS: usize = 8;
@@ -58,6 +59,10 @@ pub(crate) enum Fault {
     RefusePromotion(usize),
     /// Its next `promote` works, and reports a failure.
     MisreportPromotion(usize),
+    /// Its next `promote` reports the same progress until it is ended or repaired.
+    StickPromotion(usize),
+    /// A setting keeps the copy from taking over, and `examine` says so.
+    Misconfigure(usize),
     /// Its verbs go on.
     KillAgent(usize),
     /// The verbs that have begun there act only after the repair.
@@ -98,6 +103,8 @@ impl Fault {
             PromoteByHand,
             RefusePromotion,
             MisreportPromotion,
+            StickPromotion,
+            Misconfigure,
             KillAgent,
             Stall,
             KillKeeper,
@@ -208,7 +215,13 @@ impl World {
                 (server.is_primary, server.is_stray, server.source, server.lineage) =
                     (true, true, None, Some(now_ms + 1));
             }
-            RefusePromotion(side) | MisreportPromotion(side) if self.hosts[side].flaw.is_none() => {
+            Misconfigure(side) if side > 0 && self.story.is_empty() => {
+                self.hosts[side].finding = "unfit limits they are too low";
+                self.wait(EXAMINE_MS);
+            }
+            RefusePromotion(side) | MisreportPromotion(side) | StickPromotion(side)
+                if self.hosts[side].flaw.is_none() =>
+            {
                 self.hosts[side].flaw = Some(fault)
             }
             KillAgent(side) if !self.hosts[side].agent.is_dead => self.hosts[side].agent.is_dead = true,
@@ -314,6 +327,8 @@ impl World {
         }
         (host.is_blocked, host.is_slow, self.senders[0].is_cut[side]) = (false, false, false);
         (host.server.has_foreign_receiver, host.is_stalled) = (false, false);
+        host.finding = "";
+        host.flaw.take_if(|flaw| *flaw == Fault::StickPromotion(side));
         host.agent.boots += u64::from(host.is_off);
         host.agent.is_joined &= !host.agent.is_dead;
         (host.is_off, host.is_cut, host.server.hangs, host.agent.is_dead, host.agent.is_stalled) =

@@ -19,6 +19,7 @@ pub(crate) fn refusal(state: &State, index: u64, stamp: Stamp, hint: &str) -> Op
         ["agent" | "run", "list" | "resume", ..] | ["keeper" | "apply" | "cluster" | "automation", ..] => {
             return None;
         }
+        ["run", "show", run] => return (!state.runs.contains_key(run)).then(|| "no such run".into()),
         ["service", "set", _, "REGION", ..] => return None,
         ["service", "pause", name] => wish(name, Wish::Pause),
         ["service", "resume", name] => wish(name, Wish::Resume),

@@ -152,6 +152,11 @@ impl World {
                 if let [(_, Fault::Cut(0)), (back_ms, Fault::Repair(0))] = self.story[..] {
                     self.require(self.now_ms < back_ms + RETURN_MS, Harm::NeedlessLoss);
                 }
+                if let [(_, Fault::Misconfigure(unfit)), (_, second)] = self.story[..] {
+                    let has_choice = matches!(second, Fault::Move(_))
+                        || second == Fault::PowerOff(0) && self.setting == Setting::Three;
+                    self.require(side != unfit || !has_choice, Harm::LesserSuccessor);
+                }
                 self.require(self.best_copy().is_none_or(|best| best == side), Harm::LesserSuccessor);
                 self.require(
                     !matches!(self.only_fault(), Some((_, Fault::CrashAndRecover(_)))),
@@ -233,6 +238,11 @@ impl World {
 
     /// Judges a world in which nothing changes any more, although its faults last.
     pub(crate) fn judge_rest(&mut self) {
+        if let [(_, Fault::StickPromotion(1)), (_, Fault::PowerOff(0))] = self.story[..]
+            && self.setting == Setting::Three
+        {
+            self.require(self.commits(2), Harm::Outage);
+        }
         match self.only_fault() {
             // Only a client could tell that a server hangs.
             Some((_, Fault::Hang(0))) if self.setting != Setting::WithCanary => {}

@@ -1,8 +1,11 @@
 //! Rules of the engine that no row can replace. Each story does harm in the cluster version before its rule.
 
+use baton_engine::Command;
+use baton_engine::managed::{Health, ProgressReport};
 use baton_pilot::ROWS;
 use baton_plan::since;
 
+use crate::faults::EXAMINE_MS;
 use crate::faults::Fault::{self, *};
 use crate::laws::Harm;
 use crate::world::{Setting, TICK_MS, World};
@@ -79,4 +82,87 @@ fn a_restart_that_serves_nobody_does_not_end_the_outage() {
         let outages = &world.state.service("shop").unwrap().1.clients().outages;
         assert!(world.commits(1) && outages.len() == 1, "{outages:?}");
     }
+}
+
+#[test]
+fn a_copy_that_could_not_take_over_is_the_last_choice() {
+    for (setting, fault) in [(Setting::Three, PowerOff(0)), (Setting::Database, Move(1))] {
+        require_rule(
+            since::FINDINGS,
+            setting,
+            &[(Misconfigure(1), 0), (fault, 20_000)],
+            Harm::LesserSuccessor,
+        );
+    }
+}
+
+#[test]
+fn each_kind_of_finding_has_its_effect_on_the_health_and_on_moves() {
+    for (finding, health, moves, fails_over) in [
+        (" unfit a it would work all the same", Health::Degraded, false, true),
+        ("incomplete a b", Health::Degraded, false, false),
+        ("volatile a b", Health::Serving, false, true),
+        ("risk a b", Health::Degraded, true, true),
+    ] {
+        let mut world = World::new(Setting::WithCanary, &ROWS);
+        world.hosts[1].finding = finding;
+        world.wait(EXAMINE_MS + 5000);
+        let [planned, failover] = [Move(1), PowerOff(0)].map(|fault| {
+            let mut world = world.clone();
+            world.strike(fault);
+            world.wait(20_000);
+            world
+        });
+        assert_eq!(
+            (world.decisions[0].health, planned.commits(1), failover.commits(1)),
+            (health, moves, fails_over),
+            "{finding}"
+        );
+        let outage = &failover.state.service("shop").unwrap().1.clients().outages[0];
+        assert_eq!(outage.further_losses == ["a"], finding.starts_with("volatile"));
+
+        world.hosts[1].finding = "";
+        world.wait(4000);
+        assert!(world.strike(Move(1)));
+        world.wait(20_000);
+        assert_eq!(world.whole(), Some(1), "{finding} is repaired");
+    }
+}
+
+#[test]
+fn a_promotion_that_stands_still_pages_with_its_reason_and_goes_on_without_another_copy() {
+    for mut world in
+        play(since::PROGRESS, Setting::Database, &[(StickPromotion(1), 0), (PowerOff(0), 32_000)])
+    {
+        assert!(world.decisions[0].question.as_ref().unwrap().text.contains("it waits for its archive"));
+        world.strike(Repair(1));
+        world.wait(2 * TICK_MS);
+        assert!(world.commits(1));
+    }
+}
+
+#[test]
+fn a_copy_may_take_any_time_while_it_gets_on() {
+    let mut world = World::new(Setting::Database, &ROWS);
+    let attempt = |world: &World| {
+        world.state.managed("shop", world.now()).unwrap().record.sides["west"].attempts.keys().next().copied()
+    };
+    world.strike(EmptyDisk(1));
+    world.hosts[1].agent.is_stalled = true;
+    world.wait(10_000);
+    let (token, mut done) = (attempt(&world).unwrap(), 0);
+    // Whether it asks a person, and whether the first attempt still runs.
+    let mut after = |minutes: u64, speed: u64| {
+        for _ in 0..minutes * 30 {
+            done += speed;
+            let report = ProgressReport::parse(&format!("progress: {done}/9999 copying")).unwrap();
+            world.propose(Command::RecordProgress { service: "shop".into(), token, report });
+            world.wait(2000);
+        }
+        (world.decisions[0].question.is_some(), attempt(&world) == Some(token))
+    };
+    assert_eq!(
+        [after(12, 1), after(1, 0), after(2, 0), after(8, 0)],
+        [(false, true), (false, true), (true, true), (false, false)]
+    );
 }

@@ -210,16 +210,21 @@ fn long_random_stories_keep_all_laws() {
 }
 
 #[test]
-fn a_database_that_is_paused_or_cut_off_keeps_all_laws() {
+fn a_database_that_is_in_trouble_already_keeps_all_laws() {
     for world in troubled(&ROWS) {
-        require_all_laws(Setting::Database, &Search::run(world, 1).found);
+        require_all_laws(world.setting, &Search::run(world, 1).found);
     }
 }
 
 /// Some rows are needed only after these first faults.
-fn troubled(rows: &'static [Row]) -> [World; 2] {
-    [Fault::Pause, Fault::Cut(0)].map(|fault| {
-        let mut world = World::new(Setting::Database, rows);
+fn troubled(rows: &'static [Row]) -> [World; 3] {
+    [
+        (Setting::Database, Fault::Pause),
+        (Setting::Database, Fault::Cut(0)),
+        (Setting::Three, Fault::StickPromotion(1)),
+    ]
+    .map(|(setting, fault)| {
+        let mut world = World::new(setting, rows);
         world.strike(fault);
         world
     })

@@ -11,6 +11,7 @@ use baton_engine::managed::{Health, Role, Status, Topology};
 use baton_engine::{Batch, Command, Stamp, State, invariants};
 use baton_lease::{Answers, Leader};
 use baton_pilot::{Decision, Row};
+use baton_plan::finding::Finding;
 use baton_plan::managed::HAS_OWN_COMMITS;
 use baton_plan::stored::NEWEST;
 
@@ -64,6 +65,8 @@ pub(crate) struct Host {
     pub(crate) is_removed: bool,
     /// The fault of its next `promote`.
     pub(crate) flaw: Option<Fault>,
+    /// The output of its `examine`.
+    pub(crate) finding: &'static str,
     pub(crate) server: Server,
     pub(crate) keeper: KeeperHost,
     pub(crate) agent: Agent,
@@ -112,6 +115,7 @@ impl World {
             is_stalled: false,
             is_removed: false,
             flaw: None,
+            finding: "",
             server: Server::first(side),
             keeper: KeeperHost::new(REGIONS[side]),
             agent: Agent::default(),
@@ -161,6 +165,10 @@ impl World {
 
     pub(crate) fn register_database(&mut self) -> bool {
         let verbs = "status: [status], start: [start], stop: [stop], promote: [promote], follow: [follow], prepare: [prepare]";
+        let verbs = &format!(
+            "{verbs}{}",
+            if self.state.rules().records_findings() { ", examine: [examine]" } else { "" }
+        );
         match self.setting {
             setting if setting.is_synchronous() => self.register(
                 "shop",
@@ -217,8 +225,14 @@ impl World {
     /// Applies a command. False if it is refused.
     pub(crate) fn propose(&mut self, command: Command) -> bool {
         self.index += 1;
-        let is_routine =
-            matches!(command, Command::RecordStatus { .. } | Command::ObserveLease { .. } | Command::Tick);
+        let is_routine = matches!(
+            command,
+            Command::RecordStatus { .. }
+                | Command::RecordFindings { .. }
+                | Command::RecordProgress { .. }
+                | Command::ObserveLease { .. }
+                | Command::Tick
+        );
         let batch = Batch { stamp: self.now(), term: self.term, commands: vec![command] };
         let Ok(reply) = catch_unwind(AssertUnwindSafe(|| self.state.apply(self.index, &batch).remove(0)))
         else {
@@ -369,6 +383,11 @@ impl World {
             Vec::from_iter(self.sides().filter(|side| due.contains(&REGIONS[*side])))
                 .into_iter()
                 .for_each(|side| self.ask_status(name, side));
+            for side in Vec::from_iter(
+                baton_pilot::due_examinations(&self.state, name, self.now()).into_iter().map(side_in),
+            ) {
+                self.examine(side);
+            }
             let decision =
                 baton_pilot::decide_by(self.rows, &self.state, name, self.now()).expect("a service");
             if self.diary.is_some() {
@@ -393,6 +412,20 @@ impl World {
 
     pub(crate) fn services(&self) -> &'static [&'static str] {
         if self.setting == Setting::WithApplication { &["shop", "app"] } else { &["shop"] }
+    }
+
+    fn examine(&mut self, side: usize) {
+        let Host { agent, server, finding, .. } = &self.hosts[side];
+        let answer =
+            if server.runs && !server.hangs { Finding::parse_all(finding) } else { Err("no answer".into()) };
+        if self.reaches_leader(side) && !agent.is_dead {
+            self.propose(Command::RecordFindings {
+                service: "shop".into(),
+                region: REGIONS[side].into(),
+                asked_ms: self.now_ms,
+                answer,
+            });
+        }
     }
 
     fn ask_status(&mut self, name: &str, side: usize) {
@@ -462,7 +495,7 @@ impl World {
             }
             "promote" if server.role(now_ms) == Role::Standby => {
                 let flaw = host.flaw.take();
-                if flaw == Some(Fault::RefusePromotion(side)) {
+                if flaw == Some(Fault::RefusePromotion(side)) || host.finding.starts_with("unfit") {
                     return Err(1);
                 }
                 (server.is_primary, server.source, server.streams, server.lineage) =
@@ -544,13 +577,14 @@ impl World {
             is_stalled,
             is_removed,
             flaw,
+            finding,
             server,
             keeper,
             agent,
             has_application,
         } in &self.hosts
         {
-            (is_slow, is_stalled, server.has_foreign_receiver, is_removed, flaw).hash(hasher);
+            (is_slow, is_stalled, server.has_foreign_receiver, is_removed, flaw, finding).hash(hasher);
             (
                 is_off,
                 is_cut,

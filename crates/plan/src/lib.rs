@@ -48,6 +48,7 @@ mod entries;
 mod explain;
 pub mod expression;
 mod fault;
+pub mod finding;
 pub mod graph;
 mod keys;
 mod kits;

@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 use serde::{Deserialize, Serialize};
 
 use crate::plan::{Plan, Probe};
+use crate::stored::since_7;
 
 /// The parameter of a generated plan that names the primary's region.
 pub const FROM: &str = "from";
@@ -50,6 +51,9 @@ pub struct Managed {
     pub rpo_ms: Option<u64>,
     /// The service in whose region it runs.
     pub beside: Option<String>,
+    /// The verb `examine`. It has the parameters of `status`, and the address of a copy.
+    #[serde(with = "since_7")]
+    pub examine: Option<Probe>,
 }
 
 /// One server of a managed service.
@@ -189,6 +193,11 @@ impl Verb {
 }
 
 impl ManagedSide {
+    /// One of its values, or an empty text.
+    pub fn value(&self, name: &str) -> &str {
+        self.values.get(name).map_or("", String::as_str)
+    }
+
     /// Its host and its port, if the file has both.
     pub fn address(&self) -> Option<(&str, u16)> {
         let host = self.values.get("host").filter(|host| !host.is_empty())?;
@@ -202,7 +211,7 @@ impl ManagedSide {
 
     /// The command that starts its keeper.
     pub fn keeper_command(&self, service: &str) -> String {
-        let [host, port] = ["host", "port"].map(|name| self.values.get(name).map_or("", String::as_str));
+        let [host, port] = ["host", "port"].map(|name| self.value(name));
         let listen = match host.parse() {
             Ok(ip) => format!("--listen {}", SocketAddr::new(ip, KEEPER_PORT)),
             Err(_) => format!("--listen 0.0.0.0:{KEEPER_PORT} --advertise {host}:{KEEPER_PORT}"),
@@ -223,6 +232,14 @@ impl Managed {
     /// Whether all of its sides should serve.
     pub fn is_active_active(&self) -> bool {
         self.has_plan(Job::Drain)
+    }
+
+    /// Whether it was registered with the driver `postgres` of release 0.6, the only one with these values and no `examine`.
+    pub fn has_outdated_driver(&self) -> bool {
+        let has_values = |side: &ManagedSide| {
+            ["keep-log", "lose-slots"].iter().all(|name| side.values.contains_key(*name))
+        };
+        self.examine.is_none() && self.sides.iter().all(has_values)
     }
 
     /// The side in a region.

@@ -331,4 +331,10 @@ changes! {
     SILENT_AGENTS = 7 => names_silent_agents;
     /// A child plan that is being undone ends as undone, also if its run is canceled meanwhile.
     KEPT_CHILD_UNDOS = 7 => keeps_child_undos;
+    /// Managed services can have `examine`.
+    FINDINGS = 7 => records_findings;
+    /// Verbs can report their progress, and a promotion that stands still can be ended.
+    PROGRESS = 7 => records_progress;
+    /// A pause returns if the primary has another database afterwards.
+    REPLACED_DATABASES = 7 => notices_other_database;
 }

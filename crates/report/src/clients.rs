@@ -29,7 +29,11 @@ pub fn format_receipt(outage: &Outage) -> String {
         Some(ms) => format!("at most {} were announced", describe(ms)),
         None => "an unknown loss was announced".to_owned(),
     }));
-    parts.join("; ")
+    let mut text = parts.join("; ");
+    if outage.has_promoted && !outage.further_losses.is_empty() {
+        text += &format!(", apart from {}", outage.further_losses.join(" and "));
+    }
+    text
 }
 
 /// The share of the measured time in which the service was not down, rounded down, as in `99.997 %`.

@@ -1,37 +1,14 @@
 //! `haproxy`: one command of the runtime API. HAProxy reports errors only as text; an empty answer means success.
 
-mod driver;
-mod shares;
-mod shift;
-pub(crate) mod stage;
-
-use std::io::{self, Read, Write};
-use std::net::{TcpStream, ToSocketAddrs};
-use std::os::unix::net::UnixStream;
 use std::time::Duration;
 
+use baton_drivers::haproxy::socket::{Socket, SocketError, is_plain};
+use baton_drivers::haproxy::state::{DRAIN, MAINT, RUNNING, STOPPED, State, parse_servers};
 use serde::Deserialize;
-
-pub use driver::operate_haproxy;
-pub use shift::shift_haproxy;
 
 use super::call::NativeCall;
 use super::result::{ActionResult, Failure};
-
-/// Bytes read of an answer at most. The longest answer lists the servers of one backend.
-const MAX_ANSWER: u64 = 4 << 20;
-
-/// Bits of a server's administrative state in the answer to `show servers state`.
-const MAINT: u32 = 0x01 | 0x02 | 0x20;
-const DRAIN: u32 = 0x08 | 0x10;
-/// Set if the configuration disables the server. It stays when the server is enabled.
-const CONFIGURED_MAINT: u32 = 0x04;
-/// A bit of the state of its health check.
-const CHECK_ENABLED: u32 = 0x04;
-/// Operational states in the same answer.
-const STOPPED: u32 = 0;
-const STARTING: u32 = 1;
-const RUNNING: u32 = 2;
+use crate::attempt::Cause;
 
 /// The parameters in the plan.
 #[derive(Debug, Deserialize)]
@@ -91,27 +68,6 @@ impl DesiredState {
             DesiredState::Up => state.operational == RUNNING && state.admin & MAINT == 0,
             DesiredState::Down => state.operational == STOPPED,
         }
-    }
-}
-
-/// The state of one server in HAProxy.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct State {
-    operational: u32,
-    admin: u32,
-    weight: u32,
-    /// The weight in the configuration.
-    full_weight: u32,
-    is_checked: bool,
-}
-
-impl State {
-    fn is_out(self) -> bool {
-        self.admin & !CONFIGURED_MAINT != 0
-    }
-
-    fn takes_traffic(self) -> bool {
-        matches!(self.operational, STARTING | RUNNING) && !self.is_out() && self.weight > 0
     }
 }
 
@@ -181,7 +137,8 @@ impl Haproxy {
     /// Checks that HAProxy answers, has the servers, and lets this socket change them.
     fn check_access(&self) -> Result<ActionResult, Failure> {
         self.servers.iter().try_for_each(|server| self.state_of(server).map(drop))?;
-        self.socket().require_admin().map(|()| ActionResult::done([]))
+        self.socket().require_admin()?;
+        Ok(ActionResult::done([]))
     }
 
     fn ask(&self) -> Result<ActionResult, ActionResult> {
@@ -208,8 +165,9 @@ impl Haproxy {
 
     /// Sends a command that HAProxy answers with nothing on success.
     fn run_command(&self, command: &str) -> Result<(), ActionResult> {
-        let unknown =
-            |failure: Failure| failure.after(&format!("`{command}` was sent")).with_unknown_outcome();
+        let unknown = |error: SocketError| {
+            Failure::from(error).after(&format!("`{command}` was sent")).with_unknown_outcome()
+        };
         match self.socket().send(command).map_err(unknown)?.trim() {
             "" => Ok(()),
             answer => Err(ActionResult::Failed(format!("HAProxy answered `{command}` with: {answer}"))),
@@ -237,86 +195,15 @@ impl Haproxy {
     }
 }
 
-fn is_plain(name: &str) -> bool {
-    !name.contains(|c: char| c.is_whitespace() || c.is_control() || c == ';')
-}
-
-/// The stats socket of one HAProxy.
-#[derive(Clone, Copy)]
-struct Socket<'a> {
-    address: &'a str,
-    timeout: Duration,
-}
-
-impl Socket<'_> {
-    fn require_admin(self) -> Result<(), Failure> {
-        match self.send("show cli level")?.trim() {
-            level @ ("user" | "operator") => {
-                Err(format!("the socket {} has the level {level}, and needs `level admin`", self.address)
-                    .into())
-            }
-            _ => Ok(()),
-        }
-    }
-
-    /// Sends one command on its own connection, because HAProxy closes the connection after the answer.
-    fn send(self, command: &str) -> Result<String, Failure> {
-        let heard = self.connect().and_then(|mut stream| {
-            stream.write_all(command.as_bytes())?;
-            stream.write_all(b"\n")?;
-            let mut answer = String::new();
-            stream.take(MAX_ANSWER).read_to_string(&mut answer)?;
-            Ok(answer)
-        });
-        heard.map_err(|error| {
-            Failure::of_socket(&format!("HAProxy at {} did not answer", self.address), &error)
-        })
-    }
-
-    fn connect(self) -> io::Result<Box<dyn Stream>> {
-        let limit = Some(self.timeout);
-        if self.address.starts_with('/') {
-            let stream = UnixStream::connect(self.address)?;
-            stream.set_read_timeout(limit)?;
-            stream.set_write_timeout(limit)?;
-            return Ok(Box::new(stream));
-        }
-        let mut stream = Err(io::Error::from(io::ErrorKind::AddrNotAvailable));
-        for address in self.address.to_socket_addrs()? {
-            stream = stream.or_else(|_| TcpStream::connect_timeout(&address, self.timeout));
-        }
-        let stream = stream?;
-        stream.set_read_timeout(limit)?;
-        stream.set_write_timeout(limit)?;
-        Ok(Box::new(stream))
+impl From<SocketError> for Failure {
+    fn from(error: SocketError) -> Failure {
+        let cause = if matches!(error, SocketError::Late(_)) { Cause::TimedOut } else { Cause::Other };
+        Failure { reason: error.to_string(), cause }
     }
 }
-
-trait Stream: Read + Write {}
-impl<T: Read + Write> Stream for T {}
 
 fn parse_server_state(answer: &str, server: &str) -> Option<State> {
     parse_servers(answer).find_map(|(name, state)| (name == server).then_some(state))
-}
-
-/// The servers in the answer to `show servers state`. The line that begins with `#` names the columns.
-fn parse_servers(answer: &str) -> impl Iterator<Item = (&str, State)> {
-    let names = answer.lines().find_map(|line| line.strip_prefix("# ")).unwrap_or_default();
-    answer.lines().filter(|line| !line.starts_with('#')).filter_map(move |line| {
-        let field = |wanted: &str| {
-            line.split_whitespace().nth(names.split_whitespace().position(|name| name == wanted)?)
-        };
-        let number = |wanted: &str| field(wanted)?.parse().ok();
-        let weight = |wanted: &str| number(wanted).filter(|weight: &u32| *weight <= stage::MAX_WEIGHT);
-        let state = State {
-            operational: number("srv_op_state")?,
-            admin: number("srv_admin_state")?,
-            weight: weight("srv_uweight")?,
-            full_weight: weight("srv_iweight")?,
-            is_checked: number("srv_check_state")? & CHECK_ENABLED != 0,
-        };
-        Some((field("srv_name")?, state))
-    })
 }
 
 #[cfg(test)]

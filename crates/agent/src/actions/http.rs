@@ -6,6 +6,8 @@ mod kept;
 use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime};
 
+use baton_drivers::net::tls::{self, Tls};
+use baton_drivers::net::{Stream, connect_tcp};
 use baton_plan::reserved;
 use baton_transport::proxy::Proxy;
 use http_body_util::{BodyExt, Full, Limited};
@@ -22,8 +24,6 @@ pub(super) use self::kept::Kept;
 use super::call::{NativeCall, block_on};
 use super::canary::RequestError;
 use super::result::{ActionOutput, ActionResult, write_outputs};
-use super::stream::{Stream, connect_tcp};
-use super::tls::{self, Tls};
 
 /// Bytes read of an answer's body at most.
 const MAX_BODY: usize = 1 << 20;

@@ -22,7 +22,6 @@ mod execution;
 mod kept;
 mod meaning;
 mod params;
-mod stream;
 mod text;
 mod values;
 

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use baton_agent::{Config, act, run, shift_haproxy, supervise};
+use baton_agent::{Config, act, run, supervise};
 use tokio::signal::unix::{SignalKind, signal};
 
 fn main() -> ExitCode {
@@ -13,7 +13,7 @@ fn main() -> ExitCode {
     match *arguments {
         ["supervise", folder] => supervise(Path::new(folder)),
         ["act", folder] => act(Path::new(folder)),
-        ["haproxy-shift", ..] => shift_haproxy(&Vec::from_iter(std::env::args().skip(2))),
+        ["haproxy-shift", ..] => baton_drivers::haproxy::shift(&Vec::from_iter(std::env::args().skip(2))),
         ["run", name, servers, data_dir] => {
             agent(name, servers, data_dir, vec!["/proc/self/exe".into(), "supervise".into()])
         }

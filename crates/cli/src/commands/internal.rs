@@ -1,5 +1,5 @@
 //! The commands that are not for people: `supervise DIR` for each attempt, `act DIR` for a native action, `shop` in the
-//! demo, `haproxy-shift` for that template, `haproxy-side` for the driver, and `man DIR` for the packages.
+//! demo, `haproxy-shift` for that template, `haproxy-side` and `driver` for the drivers, and `man DIR` for the packages.
 //!
 //! They are not part of the command line in `arguments`, so clap never offers them after a typo or in completions. This
 //! also keeps supervisors small and fast: building that command line takes milliseconds and a megabyte of memory.
@@ -23,9 +23,10 @@ pub(crate) fn run() -> Option<ExitCode> {
         ("act", [attempt]) => return Some(baton_agent::act(Path::new(attempt))),
         ("haproxy-shift", words) => {
             let words: Vec<_> = words.iter().map(|word| word.to_string_lossy().into_owned()).collect();
-            return Some(baton_agent::shift_haproxy(&words));
+            return Some(baton_drivers::haproxy::shift(&words));
         }
-        ("haproxy-side", [verb]) => return Some(baton_agent::operate_haproxy(verb.to_str()?)),
+        ("haproxy-side", [verb]) => return Some(baton_drivers::haproxy::operate(verb.to_str()?)),
+        ("driver", [name, verb]) => return Some(baton_drivers::run(name.to_str()?, verb.to_str()?)),
         ("shop", _) => shop::run(Shop::parse_from(&arguments)).map_err(Failure::from),
         ("man", [folder]) if !folder.as_encoded_bytes().starts_with(b"-") => {
             write_man_pages(Path::new(folder))

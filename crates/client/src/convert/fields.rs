@@ -34,7 +34,7 @@ views! {
     AvailabilityView => Availability { since = since_ms, watched_ms, down_ms, unmeasured_ms }
     OutageView => Outage {
         service, began_at = began_at_ms, ended_at = ended_at_ms, lasted_ms, cause, runs, has_promoted,
-        announced_loss_ms, receipts,
+        announced_loss_ms, receipts, further_losses,
     }
     ReceiptView => Receipt {
         from, last_success_at = last_success_at_ms, first_success_at = first_success_at_ms, gap_ms, acknowledged,

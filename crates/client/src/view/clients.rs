@@ -53,6 +53,8 @@ pub struct Outage {
     pub announced_loss_ms: Option<u64>,
     /// One for each region whose canary has seen it.
     pub receipts: Vec<Receipt>,
+    /// What its moves have lost apart from the newest writes: findings of `examine`, each `NAME` or `NAME:OBJECT,…`.
+    pub further_losses: Vec<String>,
 }
 
 /// What the canary of one region has seen of an outage.

@@ -50,11 +50,16 @@ impl State {
         })
     }
 
-    /// Whether exactly this document is registered. Line endings and a byte-order mark make no difference.
+    /// Whether a document is registered with this text. Line endings and a byte-order mark make no difference.
+    pub fn has_source(&self, id: &DocumentId, source: &str) -> bool {
+        let lines = |text| str::trim_start_matches(text, '\u{feff}').lines();
+        self.source_of(id).is_some_and(|old| lines(old).eq(lines(source)))
+    }
+
+    /// Whether exactly this document is registered.
     pub fn has_document(&self, document: &Document, source: &str) -> bool {
         let id = document.id();
-        let lines = |text| str::trim_start_matches(text, '\u{feff}').lines();
-        self.source_of(&id).is_some_and(|old| lines(old).eq(lines(source)))
+        self.has_source(&id, source)
             && match document {
                 Document::Template(_) => true,
                 Document::Plan(plan) => self.newest_version(&id.name).is_some_and(|old| old.plan == **plan),

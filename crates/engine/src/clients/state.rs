@@ -91,6 +91,9 @@ pub struct Outage {
     pub announced_ms: Option<Option<u64>>,
     /// One for each region whose canary had succeeded before.
     pub receipts: Vec<Receipt>,
+    /// What the runs have lost apart from the newest writes, by the findings of `examine`.
+    #[serde(with = "since_7")]
+    pub further_losses: Vec<String>,
 }
 
 /// What the canary of one region has seen of an outage.
@@ -147,11 +150,13 @@ pub(crate) struct EndedRun {
     pub(crate) began_wall_ms: i64,
     pub(crate) ended_wall_ms: i64,
     pub(crate) announced_ms: Option<Option<u64>>,
+    #[serde(with = "since_7")]
+    pub(crate) further_losses: Vec<String>,
 }
 
 impl Outage {
     fn new(began_wall_ms: i64, found_ms: u64, sides: Vec<String>, cause: &str) -> Outage {
-        let (ended, runs, announced_ms, receipts) = Default::default();
+        let (ended, runs, announced_ms, receipts, further_losses) = Default::default();
         Outage {
             began_wall_ms,
             found_ms,
@@ -161,6 +166,7 @@ impl Outage {
             runs,
             announced_ms,
             receipts,
+            further_losses,
         }
     }
 
@@ -357,6 +363,9 @@ impl Clients {
         for run in &self.runs {
             if outage.overlaps(run.began_wall_ms, run.ended_wall_ms) && !outage.runs.contains(&run.id) {
                 outage.runs.push(run.id.clone());
+                outage.further_losses.extend(run.further_losses.iter().cloned());
+                outage.further_losses.sort();
+                outage.further_losses.dedup();
                 outage.add_loss(run.announced_ms, rules.keeps_whole_losses());
             }
         }
@@ -462,7 +471,13 @@ mod tests {
         for (id, ended_wall_ms) in [("earlier", 5000), ("move", 12_000)] {
             let announced_ms = Some(Some(ended_wall_ms as u64));
             clients.note_run(
-                EndedRun { id: id.into(), began_wall_ms: 2000, ended_wall_ms, announced_ms },
+                EndedRun {
+                    id: id.into(),
+                    began_wall_ms: 2000,
+                    ended_wall_ms,
+                    announced_ms,
+                    further_losses: Vec::new(),
+                },
                 RULES,
             );
         }
@@ -479,7 +494,13 @@ mod tests {
         for (id, announced_ms) in [("first", Some(Some(6000))), ("second", Some(Some(2000))), ("late", None)]
         {
             clients.note_run(
-                EndedRun { id: id.into(), began_wall_ms: 20_000, ended_wall_ms: 30_000, announced_ms },
+                EndedRun {
+                    id: id.into(),
+                    began_wall_ms: 20_000,
+                    ended_wall_ms: 30_000,
+                    announced_ms,
+                    further_losses: Vec::new(),
+                },
                 RULES,
             );
         }

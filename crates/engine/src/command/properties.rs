@@ -116,6 +116,8 @@ impl Command {
             MoveServices { request, .. } => (MOVES, PARAMS, Some(request), All, false),
             ObserveLease { .. } => (LEASES, SMALL, None, All, false),
             RecordStatus { .. } | Steer { .. } => (MANAGED_SERVICES, SMALL, None, All, false),
+            RecordFindings { .. } => (FINDINGS, OUTPUTS, None, All, false),
+            RecordProgress { .. } => (PROGRESS, SMALL, None, All, false),
             RecordClients { .. } | RecordTrace { .. } => (CANARIES, OUTPUTS, None, All, false),
             Wish { request, service, .. } => {
                 (MANAGED_SERVICES, SMALL, Some(request), Registered(Kind::Service, service), false)
@@ -173,6 +175,11 @@ fn kind_version(kind: Kind) -> u32 {
 
 fn automation_version(automation: &Automation) -> u32 {
     match automation {
+        Automation::Service(service)
+            if service.managed.as_ref().is_some_and(|file| file.examine.is_some()) =>
+        {
+            FINDINGS
+        }
         Automation::Service(service) if service.canary.is_some() => CANARIES,
         Automation::Drill(drill) if drill.canary.0.is_some() => CANARIES,
         Automation::Service(service) if service.managed.is_some() => MANAGED_SERVICES,

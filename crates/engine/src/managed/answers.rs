@@ -1,10 +1,12 @@
-//! What an answer of `status` proves about its side, about the writer, and about a promotion.
+//! What the answers of verbs prove about a side, about the writer, and about a promotion.
 
+use baton_plan::finding::Finding;
 use baton_plan::managed::Verb;
 use baton_plan::since::Rules;
 
 use crate::log::Stamp;
 use crate::managed::history::Claim;
+use crate::managed::progress::{Progress, ProgressReport};
 use crate::managed::state::{ManagedState, Relation, SideState, StatusFailure};
 use crate::managed::status::{Commits, Role, Status};
 
@@ -19,10 +21,15 @@ pub(crate) struct Surroundings {
     pub(crate) unserved_ms: u64,
 }
 
+impl StatusFailure {
+    fn after(earlier: Option<&StatusFailure>, why: String, now_ms: u64) -> StatusFailure {
+        StatusFailure { why, since_ms: earlier.map_or(now_ms, |failure| failure.since_ms) }
+    }
+}
+
 impl SideState {
     fn note_failure(&mut self, why: String, asked: Stamp, now: Stamp) {
-        let since_ms = self.failure.as_ref().map_or(now.time_ms, |failure| failure.since_ms);
-        self.failure = Some(StatusFailure { why, since_ms });
+        self.failure = Some(StatusFailure::after(self.failure.as_ref(), why, now.time_ms));
         (self.asked_ms, self.answered_ms) = (asked.time_ms, now.time_ms);
     }
 
@@ -90,6 +97,11 @@ impl ManagedState {
             self.served = Some(asked);
         }
         if is_writer {
+            if let Some(pause) = self.ended_pause.take_if(|_| status.lineage.is_some())
+                && self.has_other_database()
+            {
+                self.pause = Some(pause);
+            }
             self.settle_promotion(region, &status, asked.time_ms);
             // After a promotion without effect, this answer says nothing about the writer's history.
             if self.writer.as_deref() == Some(region) || !rules.keeps_whole_losses() {
@@ -99,6 +111,33 @@ impl ManagedState {
         self.check_sides();
         if self.writer.as_deref().is_some_and(|writer| writer != region) {
             self.note_other(region, &status, is_open, now.time_ms);
+        }
+    }
+
+    /// Findings stand until an `examine` succeeds without them.
+    pub(crate) fn note_findings(
+        &mut self,
+        region: &str,
+        answer: Result<Vec<Finding>, String>,
+        asked_ms: u64,
+        now_ms: u64,
+    ) {
+        let Some(SideState { examination, changed_ms, .. }) = self.sides.get_mut(region) else { return };
+        if asked_ms <= examination.asked_ms.max(*changed_ms) {
+            return;
+        }
+        (examination.asked_ms, examination.answered_ms) = (asked_ms, now_ms);
+        match answer {
+            Ok(findings) => (examination.findings, examination.failure) = (findings, None),
+            Err(why) => {
+                examination.failure = Some(StatusFailure::after(examination.failure.as_ref(), why, now_ms))
+            }
+        }
+    }
+
+    pub(crate) fn note_progress(&mut self, token: u64, report: ProgressReport, now_ms: u64) {
+        if let Some(side) = self.sides.values_mut().find(|side| side.attempts.contains_key(&token)) {
+            side.progress = Some(Progress::after(side.progress.take(), report, now_ms));
         }
     }
 

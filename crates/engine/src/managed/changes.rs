@@ -1,11 +1,14 @@
 //! What files, runs and people change in the record of a managed service.
 
 use baton_plan::managed::{Managed, Verb};
+use baton_plan::since::Rules;
 
 use crate::log::{AgentInstance, Stamp};
 use crate::managed::history::History;
 use crate::managed::orders::{Health, Report};
-use crate::managed::state::{EndedTask, ManagedState, Page, Pause, Promotion, Relation, SideState, Task};
+use crate::managed::state::{
+    EndedTask, Examination, ManagedState, Page, Pause, Promotion, Relation, SideState, Task,
+};
 
 const MAX_ENDED: usize = 24;
 const MAX_JOURNALS: usize = 64;
@@ -21,6 +24,9 @@ impl ManagedState {
                 .entry(side.region.clone())
                 .or_insert(SideState { relation, ..SideState::default() })
                 .changed_ms = now_ms;
+        }
+        if file.examine.is_none() {
+            self.sides.values_mut().for_each(|side| side.examination = Examination::default());
         }
         self.ended.retain(|ended| ended.failure.is_none());
         self.history.forget_false_claim();
@@ -140,6 +146,9 @@ impl ManagedState {
                 if verb != Verb::Route {
                     side.changed_ms = now_ms;
                 }
+                if verb.changes_server() {
+                    side.progress = None;
+                }
                 match verb {
                     Verb::Route => self.routed = has_succeeded.then(|| region.clone()),
                     Verb::Follow if has_succeeded && side.relation != Relation::Copy => {
@@ -160,9 +169,9 @@ impl ManagedState {
         self.tasks.insert(run.to_owned(), task);
     }
 
-    pub(crate) fn announce_loss(&mut self, run: &str, loss_ms: Option<u64>) {
+    pub(crate) fn announce_loss(&mut self, run: &str, loss_ms: Option<u64>, further_losses: Vec<String>) {
         if let Some(task) = self.tasks.get_mut(run) {
-            task.loss_ms = Some(loss_ms);
+            (task.loss_ms, task.further_losses) = (Some(loss_ms), further_losses);
         }
     }
 
@@ -191,11 +200,12 @@ impl ManagedState {
     }
 
     /// Servers may have been changed during a pause, so it ends with new answers.
-    pub(crate) fn set_pause(&mut self, pause: Option<Pause>, now_ms: u64) {
+    pub(crate) fn set_pause(&mut self, pause: Option<Pause>, now_ms: u64, rules: Rules) {
         if pause.is_none() && self.pause.is_some() {
             self.sides.values_mut().for_each(|side| side.changed_ms = now_ms);
             self.ended.retain(|ended| ended.failure.is_none());
             self.history.forget_false_claim();
+            self.ended_pause = self.pause.take().filter(|_| rules.notices_other_database());
         }
         self.pause = pause;
     }

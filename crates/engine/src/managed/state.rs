@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use baton_plan::finding::Finding;
 use baton_plan::managed::{Job, Verb};
 use baton_plan::stored::since_7;
 use serde::{Deserialize, Serialize};
@@ -11,11 +12,15 @@ use serde::{Deserialize, Serialize};
 use crate::log::{AgentInstance, Stamp};
 use crate::managed::history::History;
 use crate::managed::orders::{Health, Question};
+use crate::managed::progress::Progress;
 use crate::managed::share::Share;
 use crate::managed::status::Status;
 
 /// A question that returns within this time is paged again only once that time is over.
 const PAGE_MEMORY_MS: u64 = 60_000;
+const STUCK_MS: u64 = 600_000;
+/// Clients wait for a promotion.
+const STUCK_PROMOTION_MS: u64 = 20_000;
 
 /// The record of a managed service. Times are cluster times.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,6 +59,9 @@ pub struct ManagedState {
     /// The journals that have spoken for its sides, oldest first.
     #[serde(with = "since_7")]
     pub(super) journals: VecDeque<AgentInstance>,
+    /// The pause that has ended, until the writer has shown which database it has.
+    #[serde(with = "since_7")]
+    pub(super) ended_pause: Option<Pause>,
 }
 
 /// A person's pause.
@@ -74,7 +82,7 @@ pub(super) struct Page {
     pub(super) has_served: bool,
 }
 
-/// The calls of `status` that have failed since its last answer.
+/// The calls of `status` or `examine` that have failed since its last answer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct StatusFailure {
@@ -134,6 +142,26 @@ pub struct SideState {
     /// For how long it has seemed to serve as the writer, since a request last succeeded, and until its last answer.
     #[serde(with = "since_7")]
     pub unserved_ms: u64,
+    /// What `examine` has found.
+    #[serde(with = "since_7")]
+    pub examination: Examination,
+    /// How far the attempt that changes its server has come, if it reports that.
+    #[serde(with = "since_7")]
+    pub progress: Option<Progress>,
+}
+
+/// The results of `examine` on one side.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Examination {
+    /// Those of its last success.
+    pub findings: Vec<Finding>,
+    /// Why it has failed since then.
+    pub failure: Option<StatusFailure>,
+    /// When it was last asked.
+    pub asked_ms: u64,
+    /// When it last answered or failed.
+    pub answered_ms: u64,
 }
 
 /// How the data of a side relates to the writer's.
@@ -175,6 +203,9 @@ pub struct Task {
     /// It is a failover from a writer that was down, and not from one that only failed its canary.
     #[serde(with = "since_7")]
     pub(crate) may_yield: bool,
+    /// What its promotion loses apart from the newest writes.
+    #[serde(with = "since_7")]
+    pub(crate) further_losses: Vec<String>,
 }
 
 /// The share that `drain` or `admit` gives its side, and the agent that runs the command.
@@ -197,6 +228,7 @@ impl Task {
             copies: Vec::new(),
             share: None,
             may_yield: false,
+            further_losses: Vec::new(),
         }
     }
 }
@@ -220,6 +252,20 @@ pub struct EndedTask {
 }
 
 impl SideState {
+    /// For how long this verb has been seen to stand still. `None` if it does not run, or reports no progress.
+    pub fn still_ms(&self, verb: Verb) -> Option<u64> {
+        self.progress
+            .as_ref()
+            .filter(|_| self.attempts.values().any(|own| *own == verb))
+            .map(Progress::still_ms)
+    }
+
+    /// Whether its verb has stood still for so long that it may be ended.
+    pub fn is_stuck(&self) -> bool {
+        self.still_ms(Verb::Promote) >= Some(STUCK_PROMOTION_MS)
+            || self.progress.as_ref().is_some_and(|own| own.still_ms() >= STUCK_MS)
+    }
+
     /// Whether an attempt may still change its server.
     pub fn is_changing(&self) -> bool {
         self.attempts.values().any(|verb| verb.changes_server())
@@ -255,6 +301,17 @@ impl ManagedState {
     /// Whether a promotion has begun whose result is not known.
     pub fn is_promoting(&self) -> bool {
         self.promotion.is_some()
+    }
+
+    pub(crate) fn former_writer(&self) -> Option<&str> {
+        Some(&self.promotion.as_ref()?.former_writer)
+    }
+
+    /// Whether the last answer of the writer was that of another database, as after an upgrade.
+    pub fn has_other_database(&self) -> bool {
+        let status = self.writer.as_ref().and_then(|writer| self.sides.get(writer)?.status.as_ref());
+        let known = status.filter(|status| status.lineage.is_some()).zip(self.history.lineage.as_ref());
+        self.promotion.is_none() && known.is_some_and(|(status, lineage)| !status.is_related_to(lineage))
     }
 
     /// Whether the writer says that its commits wait for a copy, and the canary has shown that they do not.

@@ -152,6 +152,8 @@ fn run_ids(command: &Command) -> impl Iterator<Item = &str> {
         | Command::RecordFailedCheck { .. }
         | Command::ObserveLease { .. }
         | Command::RecordStatus { .. }
+        | Command::RecordFindings { .. }
+        | Command::RecordProgress { .. }
         | Command::Steer { .. }
         | Command::RecordClients { .. }
         | Command::Wish { .. }

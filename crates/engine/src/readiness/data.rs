@@ -31,6 +31,11 @@ impl Survey {
         self.warnings.splice(0..0, warnings);
     }
 
+    /// Adds what would not stop the plan.
+    pub fn add_warnings(&mut self, warnings: impl Iterator<Item = Problem>) {
+        self.warnings.extend(warnings);
+    }
+
     /// What each side of a managed service would lose if it took over, beginning with the one in `to`.
     fn managed_risk(&self, state: &State, service: &ManagedService<'_>, to: &str) -> DataRisk {
         let (mut risk, name) = (DataRisk::default(), service.name);

@@ -5,7 +5,7 @@ use baton_plan::plan::StepIndex;
 
 use crate::data::state::Promotion;
 use crate::log::{AgentInstance, Event, Outcome, RunStatus, SYSTEM_OPERATOR};
-use crate::managed::{ManagedState, Task};
+use crate::managed::{ManagedState, ProgressReport, SideState, Task};
 use crate::run::step::Status;
 use crate::schedule::transition::Transition;
 
@@ -21,6 +21,14 @@ impl Transition<'_> {
 
     pub(crate) fn is_managed(&self) -> bool {
         self.services.task(&self.run.plan, &self.run.id).is_some()
+    }
+
+    /// Whether a step of a managed service can be ended half-way, because `status` will show what it has done.
+    /// A promotion that gets on is quicker than any other way to a primary.
+    pub(crate) fn may_end_verb(&self, index: StepIndex) -> bool {
+        let Some((name, task)) = self.services.task(&self.run.plan, &self.run.id) else { return false };
+        let side = self.records().managed(name).and_then(|service| service.record.sides.get(&task.side));
+        self.verb(index) != Some(Verb::Promote) || side.is_some_and(SideState::is_stuck)
     }
 
     fn verb(&self, index: StepIndex) -> Option<Verb> {
@@ -74,18 +82,24 @@ impl Transition<'_> {
 
     /// Puts the loss into the timeline before it happens. True if it covers commits that other sides have.
     fn announce_loss(&mut self, name: &str, task: &Task) -> bool {
-        let loss_ms = self.records().managed(name).and_then(|service| service.loss_ms(&task.side));
-        let loss = match loss_ms {
+        let service = self.records().managed(name);
+        let loss_ms = service.as_ref().and_then(|service| service.loss_ms(&task.side));
+        let further =
+            service.map(|service| service.further_losses(&task.from, &task.side)).unwrap_or_default();
+        let mut loss = match loss_ms {
             Some(0) => "nothing".to_owned(),
             Some(ms) => format!("up to {} of writes", self.rules.describe_duration(ms)),
             None => "an unknown time of writes".to_owned(),
         };
+        if !further.is_empty() {
+            loss += &format!(", apart from {}", further.join(" and "));
+        }
         self.record(Event::NoteAdded {
             author: SYSTEM_OPERATOR.to_owned(),
             text: format!("{} loses {loss}", task.side),
         });
         let run = self.run.id.clone();
-        self.change_managed(name, |record| record.announce_loss(&run, loss_ms));
+        self.change_managed(name, |record| record.announce_loss(&run, loss_ms, further));
         task.acceptance.is_some() || task.from == task.side && loss_ms != Some(0)
     }
 
@@ -129,8 +143,14 @@ impl Transition<'_> {
         let printed = attempt.map_or("", |attempt| {
             if attempt.stderr.trim().is_empty() { &attempt.stdout } else { &attempt.stderr }
         });
+        let is_progress = |line: &str| self.rules.records_progress() && ProgressReport::parse(line).is_some();
         let mut lines = Vec::from_iter(
-            printed.lines().map(str::trim).filter(|line| !line.is_empty()).rev().take(LAST_LINES),
+            printed
+                .lines()
+                .map(str::trim)
+                .filter(|line| !line.is_empty() && !is_progress(line))
+                .rev()
+                .take(LAST_LINES),
         );
         lines.reverse();
         let lines = lines.into_iter().map(|line| {

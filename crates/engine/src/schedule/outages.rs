@@ -13,6 +13,7 @@ impl Transition<'_> {
         if !self.rules.watches_clients() {
             return;
         }
+        let further_losses = task.as_ref().map(|(_, task)| task.further_losses.clone()).unwrap_or_default();
         let managed = task
             .filter(|(_, task)| matches!(task.job, Job::Move | Job::Admit) || task.side == task.from)
             .map(|(name, _)| name);
@@ -32,7 +33,13 @@ impl Transition<'_> {
             self.run.outage_began_wall_ms =
                 outage.map(|one| one.began_wall_ms).into_iter().chain(of_trigger).min();
             let ended_wall_ms = self.at.stamp.wall_ms;
-            let run = EndedRun { id: self.run.id.clone(), began_wall_ms, ended_wall_ms, announced_ms };
+            let run = EndedRun {
+                id: self.run.id.clone(),
+                began_wall_ms,
+                ended_wall_ms,
+                announced_ms,
+                further_losses: further_losses.clone(),
+            };
             self.services.change_clients(&name, |clients| clients.note_run(run, self.rules));
         }
     }

@@ -2,6 +2,7 @@
 
 mod evidence;
 mod fence;
+mod findings;
 mod loss;
 mod obstacle;
 mod record;
@@ -107,6 +108,12 @@ impl<'a> ManagedService<'a> {
     /// The region of the writer.
     pub fn writer(&self) -> Option<&'a str> {
         self.record.writer.as_deref()
+    }
+
+    /// The writer, if it has got another database during a pause. Only a person knows which side counts then.
+    pub fn replaced_writer(&self) -> Option<&'a str> {
+        let is_replaced = self.record.pause.is_some() && self.record.has_other_database();
+        self.writer().filter(|_| is_replaced && self.rules.notices_other_database())
     }
 
     /// Whether it only waits for its keepers to open their ports.

@@ -8,6 +8,7 @@ mod automations;
 mod corrections;
 mod decisions;
 mod drills;
+mod drivers;
 mod list_runs;
 mod logins;
 mod members;

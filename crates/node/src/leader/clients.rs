@@ -104,6 +104,34 @@ fn able_agents<'a>(term: &LeaderTerm, state: &'a State) -> BTreeMap<&'a str, Vec
     agents
 }
 
+/// An agent of another region whose canary succeeds, and the query with which it logs in to a copy. A command cannot be told not to write.
+pub(super) fn login_query(
+    term: &LeaderTerm,
+    state: &State,
+    name: &str,
+    region: &str,
+) -> Option<(String, Query)> {
+    let (service, record) = state.service(name)?;
+    let request = &service.canary.as_deref()?.request;
+    if record.wanted_sides().contains(&region)
+        || !matches!(request.command, baton_plan::plan::Command::Native(_))
+    {
+        return None;
+    }
+    let fails = |sender: &str| {
+        record.clients().results.iter().any(|result| result.sender == sender && result.failure.is_some())
+    };
+    let senders = baton_pilot::senders(state, name, &able_agents(term, state));
+    let (sender, agent) = senders.into_iter().find(|(sender, _)| *sender != region && !fails(sender))?;
+    let mut values = service.managed.as_ref()?.side(region)?.values.clone();
+    values.insert("region".to_owned(), region.to_owned());
+    let params = Canary::params(sender, "", values);
+    let query = Query::new(&request.command, Purpose::Connect, request.timeout_ms, |text| {
+        text.render(&ParamScope(&params))
+    });
+    Some((agent.to_owned(), query.ok()?))
+}
+
 fn encode_service(state: &State, name: &str, sender: &str) -> Option<api::Canary> {
     let (service, record) = state.service(name)?;
     let (canary, wanted) = (service.canary.as_deref()?, record.wanted_sides());

@@ -1,19 +1,17 @@
-//! Asks the sides of managed services for their `status`, and proposes what the pilot decides.
+//! Watches the sides of managed services, and proposes what the pilot decides.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use baton_engine::effect::{Purpose, Query};
-use baton_engine::managed::{Order, Status, Topology};
+use baton_engine::managed::Order;
 use baton_engine::{Command, Stamp, State};
-use baton_plan::params::ParamScope;
 use baton_storage::log::random_id;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::leader::propose::ProposeError;
-use crate::leader::questions::Lane;
+use crate::leader::sides::{SideQuestion, due_questions};
 use crate::leader::term::LeaderTerm;
 
 /// The longest time between two rounds. An entry of the log begins the next one sooner.
@@ -27,15 +25,8 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 /// Each subject has at most one task at a time.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Subject {
-    Orders {
-        service: String,
-    },
-    /// The agent is part of it, so that a question to a dead agent does not hold up the one to its replacement.
-    Status {
-        service: String,
-        region: String,
-        agent: String,
-    },
+    Orders { service: String },
+    Side(SideQuestion),
 }
 
 /// Steers all managed services while this coordinator leads.
@@ -50,23 +41,16 @@ pub(super) async fn follow(term: &Arc<LeaderTerm>) {
         applied.borrow_and_update();
         let names = term.cluster.read(managed_names);
         for name in &names {
-            let (sides, steering) = term.cluster.read(|state| {
-                let sides = baton_pilot::due_sides(state, name, now).into_iter().filter_map(|region| {
-                    let agent = state.managed(name, now)?.asked_agent(region)?;
-                    Some((region.to_owned(), agent.join.instance.agent.clone()))
-                });
-                (Vec::from_iter(sides), decide(state, name, now))
-            });
-            for (region, agent) in sides {
-                let subject =
-                    Subject::Status { service: name.clone(), region: region.clone(), agent: agent.clone() };
-                let (term, name) = (Arc::clone(term), name.clone());
-                if busy.insert(subject.clone()) {
+            let (questions, steering) =
+                term.cluster.read(|state| (due_questions(state, name, now), decide(state, name, now)));
+            for question in questions {
+                if busy.insert(Subject::Side(question.clone())) {
+                    let term = Arc::clone(term);
                     tasks.spawn(async move {
-                        if record_status(&term, &name, region, &agent).await.is_none() {
+                        if question.ask(&term).await.is_none() {
                             sleep(RETRY_INTERVAL).await;
                         }
-                        subject
+                        Subject::Side(question)
                     });
                 }
             }
@@ -132,37 +116,4 @@ async fn steer(term: &LeaderTerm, service: &str, Steering { generation, orders, 
     {
         sleep(RETRY_INTERVAL).await;
     }
-}
-
-/// `None` if the agent has not answered. The pilot notices that by the age of the last answer.
-async fn record_status(term: &LeaderTerm, service: &str, region: String, agent: &str) -> Option<()> {
-    let asked = term.clock.now();
-    let (query, topology) = term.cluster.read(|state| status_query(state, service, &region, agent, asked))?;
-    let answer = term.questions.query(Lane::Service, agent, &query).await.ok()?;
-    let answer = match answer.exit_code {
-        _ if answer.succeeded => Status::parse(&answer.outputs, topology),
-        Some(code) => Err(format!("it exited with code {code}: {}", answer.message)),
-        None => Err(answer.message),
-    };
-    let command = Command::RecordStatus { service: service.to_owned(), region, asked, answer };
-    term.proposer.propose(command).await.ok().map(drop)
-}
-
-fn status_query(
-    state: &State,
-    name: &str,
-    region: &str,
-    agent: &str,
-    now: Stamp,
-) -> Option<(Query, Topology)> {
-    let service = state.managed(name, now)?;
-    let (side, status) = (service.file.side(region)?, &service.file.status);
-    let params = service.file.values(side, service.writer());
-    let query = Query::new(&status.command, Purpose::Perform, status.timeout_ms, |text| {
-        text.render(&ParamScope(&params))
-    });
-    Some((
-        query.ok()?.with_params(params).with_region(&state.agents.by_name.get(agent)?.join.region),
-        service.topology,
-    ))
 }

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use baton_engine::managed::Next;
 use baton_engine::plans::PlanKind;
 use baton_engine::readiness::{CheckResult, Problem, Scenario, Survey, Voter};
 use baton_engine::{Command, State};
@@ -187,6 +188,13 @@ pub(crate) async fn check(term: &LeaderTerm, mut scenarios: Vec<Scenario>, fresh
             let decision = state
                 .owner_of_plan(&survey.scenario.plan)
                 .and_then(|name| baton_pilot::decide(state, name, term.clock.now()));
+            if let Some(name) = state.owner_of_plan(&survey.scenario.plan) {
+                survey.add_warnings(
+                    baton_pilot::notes(state, name)
+                        .into_iter()
+                        .map(|text| Problem::new(text, Next::Apply.to_string())),
+                );
+            }
             survey.add_problems(decision.map(|decision| decision.problems).unwrap_or_default());
         }
     });

@@ -53,6 +53,16 @@ impl Sessions {
         self.0.get(agent).map(|connected| connected.release.clone()).unwrap_or_default()
     }
 
+    /// The agents that have connected to this leader with a release before 0.7, which lacks the drivers in Rust.
+    pub(crate) fn agents_without_drivers(&self) -> Vec<String> {
+        let is_old = |release: &str| release.split('.').map_while(|part| part.parse::<u32>().ok()).lt([0, 7]);
+        self.0
+            .iter()
+            .filter(|(_, connected)| is_old(&connected.release))
+            .map(|(name, _)| name.clone())
+            .collect()
+    }
+
     /// Whether an agent has connected to this leader with a release before 0.3, which says nothing when it is stopped.
     pub(crate) fn cannot_announce_stop(&self, agent: &str) -> bool {
         self.0

@@ -6,7 +6,7 @@ use baton_lease::Ports;
 use baton_plan::duration;
 use baton_plan::managed::Job;
 
-use super::verbs::{keeps_failing, last_failure};
+use super::verbs::{keeps_failing, last_failure, standstill_of};
 use super::{describe, show};
 use crate::facts::Facts;
 use crate::table::{MAX_SILENCE_MS, standstill};
@@ -46,6 +46,9 @@ pub(super) fn advise<'a>(facts: &Facts<'a>, why: Why<'a>) -> Advice<'a> {
 fn render<'a>(facts: &Facts<'a>, why: Why<'a>) -> Advice<'a> {
     let (service, writer) = (&facts.service, facts.writer);
     match why {
+        Why::Moving(run) if facts.is_promotion_stuck() => {
+            Advice { needs_person: Some(true), ..advice(standstill_of(facts, writer), Next::ShowRun(run)) }
+        }
         Why::Moving(run) => {
             let side = &service.record.tasks[run].side;
             // The outage names the failure of a side that is the writer by now.

@@ -7,16 +7,16 @@ use baton_plan::managed::Job;
 use super::advice::{Advice, advise};
 use super::verbs::{keeps_failing, last_failure};
 use super::{describe, show};
+use crate::concern::{Concern, PATIENCE_MS, concern, format_outage};
 use crate::condition::Condition;
 use crate::facts::Facts;
-use crate::finding::{Finding, PATIENCE_MS, finding, format_outage};
 use crate::table::MAX_SILENCE_MS;
 use crate::verdict::Why;
 
 /// A side that has changed this recently may be about to serve. That delays a page only in the first minutes of an outage.
 const RETURN_MS: u64 = 5000;
 
-pub(super) fn outage<'a>(facts: &Facts<'a>, why: Why<'a>) -> Option<Finding> {
+pub(super) fn outage<'a>(facts: &Facts<'a>, why: Why<'a>) -> Option<Concern> {
     let (name, writer) = (facts.service.name, facts.writer);
     let serves = facts.condition.serves();
     if serves == Some(true) {
@@ -30,7 +30,7 @@ pub(super) fn outage<'a>(facts: &Facts<'a>, why: Why<'a>) -> Option<Finding> {
     let Advice { text, next, needs_person } = advise(facts, why);
     let state = format_outage(name, serves.is_some(), &cause(facts));
     let sentences = [state].into_iter().chain(failure.map(|(_, why)| why)).chain(text);
-    Some(finding(needs_person.unwrap_or(is_late || is_failing), Vec::from_iter(sentences).join(". "), next))
+    Some(concern(needs_person.unwrap_or(is_late || is_failing), Vec::from_iter(sentences).join(". "), next))
 }
 
 /// Whether a side has just come back, or a new leader has not asked it yet. A question would name a remedy that is not needed.
@@ -81,7 +81,7 @@ pub(crate) fn cause(facts: &Facts<'_>) -> String {
     }
 }
 
-pub(super) fn no_writer(facts: &Facts<'_>) -> Finding {
+pub(super) fn no_writer(facts: &Facts<'_>) -> Concern {
     let (service, name) = (&facts.service, facts.service.name);
     let sides = Vec::from_iter(facts.regions().map(|region| describe(facts, region))).join(", and ");
     let mut text = format!("Baton cannot tell which side of {name} has the data that counts: {sides}");
@@ -106,5 +106,5 @@ pub(super) fn no_writer(facts: &Facts<'_>) -> Finding {
         }
         None => show(facts),
     };
-    finding(facts.outage_ms() >= PATIENCE_MS, text, next)
+    concern(facts.outage_ms() >= PATIENCE_MS, text, next)
 }

@@ -6,13 +6,13 @@ use baton_engine::managed::{Commits, Next};
 use baton_engine::services::Obstacle;
 
 use super::show;
+use crate::concern::{Concern, concern};
 use crate::facts::{Facts, MINUTE_MS};
-use crate::finding::{Finding, finding};
 
 /// A position that has never risen is doubted after this time.
 const MAX_STILL_MS: u64 = 5 * MINUTE_MS;
 
-pub(super) fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Finding> {
+pub(super) fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Concern> {
     let (service, name) = (&facts.service, facts.service.name);
     let (why, next) = match service.obstacle(region) {
         // The problems of keepers say more.
@@ -20,7 +20,7 @@ pub(super) fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Finding> {
         Some(Obstacle::Never) => {
             let text = || format!("{region} does not follow {}", facts.writer);
             return (facts.has_data() && !service.follows(region))
-                .then(|| finding(false, text(), show(facts)));
+                .then(|| concern(false, text(), show(facts)));
         }
         Some(Obstacle::NoAgent) => {
             (service.describe(region, Obstacle::NoAgent), service.remedy(region, Obstacle::NoAgent))
@@ -39,10 +39,10 @@ pub(super) fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Finding> {
         }
         None => return None,
     };
-    Some(finding(false, format!("{name} cannot fail over to {region}: {why}"), next))
+    Some(concern(false, format!("{name} cannot fail over to {region}: {why}"), next))
 }
 
-pub(super) fn false_claim(facts: &Facts<'_>) -> Option<Finding> {
+pub(super) fn false_claim(facts: &Facts<'_>) -> Option<Concern> {
     let (name, writer) = (facts.service.name, facts.writer);
     if !facts.service.record.has_false_claim() {
         return None;
@@ -51,22 +51,22 @@ pub(super) fn false_claim(facts: &Facts<'_>) -> Option<Finding> {
         "{name} in {writer} says that its commits wait for a copy, but it has acknowledged a write that no copy had. \
          So a failover can lose writes. Pause the service, let only its sides confirm commits, and resume it"
     );
-    Some(finding(true, text, Next::Pause(name)))
+    Some(concern(true, text, Next::Pause(name)))
 }
 
 /// The warnings in the present answers of `status`, each once.
-pub(crate) fn warnings(facts: &Facts<'_>) -> Vec<Finding> {
+pub(crate) fn warnings(facts: &Facts<'_>) -> Vec<Concern> {
     let of_side = |region| facts.service.last_status(region)?.warning.as_deref();
     let warn =
-        |text| finding(false, format!("`status` of {} warns: {text}", facts.service.name), show(facts));
+        |text| concern(false, format!("`status` of {} warns: {text}", facts.service.name), show(facts));
     BTreeSet::from_iter(facts.regions().filter_map(of_side)).into_iter().map(warn).collect()
 }
 
 /// Automation is off, or a part of the service is not registered.
-pub(crate) fn unattended(facts: &Facts<'_>) -> Vec<Finding> {
+pub(crate) fn unattended(facts: &Facts<'_>) -> Vec<Concern> {
     let name = facts.service.name;
     let off = facts.state.automations.off().map(|_| {
-        finding(
+        concern(
             false,
             format!("automation is off, so Baton would not recover {name}"),
             Next::EnableAutomation,
@@ -76,29 +76,29 @@ pub(crate) fn unattended(facts: &Facts<'_>) -> Vec<Finding> {
         .state
         .missing_parts(name)
         .into_iter()
-        .map(|problem| finding(false, problem.what, Next::Command(problem.next)));
+        .map(|problem| concern(false, problem.what, Next::Command(problem.next)));
     off.into_iter().chain(missing).collect()
 }
 
-pub(super) fn while_serving(facts: &Facts<'_>) -> Vec<Finding> {
+pub(super) fn while_serving(facts: &Facts<'_>) -> Vec<Concern> {
     let (service, name, writer) = (&facts.service, facts.service.name, facts.writer);
     let mut all = Vec::new();
     if !service.has_agent(writer) {
-        all.push(finding(
+        all.push(concern(
             false,
             service.describe(writer, Obstacle::NoAgent),
             service.remedy(writer, Obstacle::NoAgent),
         ));
     }
     if !facts.is_routed() {
-        all.push(finding(
+        all.push(concern(
             false,
             format!("`route` has not pointed the clients of {name} at {writer} yet"),
             show(facts),
         ));
     }
     if facts.others().next().is_some() && !facts.others().any(|region| service.may_take_over(region)) {
-        all.push(finding(
+        all.push(concern(
             false,
             format!("{name} cannot fail over, because all other sides have `failover: never`"),
             Next::Apply,
@@ -107,27 +107,27 @@ pub(super) fn while_serving(facts: &Facts<'_>) -> Vec<Finding> {
     if let Some(other) =
         service.file.beside.as_ref().filter(|_| facts.missing_need().is_none() && facts.beside().is_none())
     {
-        all.push(finding(
+        all.push(concern(
             false,
             format!("{name} has no side in the region in which {other} serves"),
             Next::Apply,
         ));
     }
     if facts.commits() == Some(Commits::Alone) {
-        all.push(finding(false, format!("the commits of {name} wait for no copy"), show(facts)));
+        all.push(concern(false, format!("the commits of {name} wait for no copy"), show(facts)));
     }
     if facts.has_data() && facts.age_ms(writer) >= MAX_STILL_MS && !facts.has_shown_a_commit() {
         let text = format!(
             "the `position` of {name} has never risen, so Baton would not notice that a copy lacks writes. Write something, or correct `status`"
         );
-        all.push(finding(false, text, show(facts)));
+        all.push(concern(false, text, show(facts)));
     }
     all.extend(unattended(facts));
     if facts.is_flapping() {
         let text = format!(
             "{name} has failed over three times in ten minutes. Until the first of them is ten minutes old, it moves only from a primary that is stopped, lost, closed or a standby"
         );
-        all.push(finding(!facts.has_flapped_before(), text, Next::ListMoves(name)));
+        all.push(concern(!facts.has_flapped_before(), text, Next::ListMoves(name)));
     }
     all
 }

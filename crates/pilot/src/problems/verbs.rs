@@ -1,15 +1,18 @@
 //! Commands of a service that fail.
 
 use baton_engine::managed::{Commits, EndedTask, Role, StatusFailure};
-use baton_plan::managed::Job;
+use baton_plan::duration;
+use baton_plan::managed::{Job, Verb};
 
 use super::show;
+use crate::concern::{Concern, PATIENCE_MS, concern};
 use crate::facts::Facts;
-use crate::finding::{Finding, PATIENCE_MS, finding};
 
 /// A job keeps failing after this many failures in a row, or after this many runs without a lasting effect.
 const MAX_FAILURES: usize = 4;
 const MAX_REPETITIONS: usize = 6;
+/// A copy that stands still for this long calls a person.
+const MAX_STILL_MS: u64 = 120_000;
 
 pub(crate) fn keeps_failing(facts: &Facts<'_>, job: Job, region: &str) -> bool {
     let streak = facts.streak(job, region);
@@ -28,21 +31,36 @@ pub(crate) fn last_failure(facts: &Facts<'_>, job: Job, region: &str) -> Option<
     }
 }
 
-pub(crate) fn status_failure(facts: &Facts<'_>, region: &str) -> Option<Finding> {
+pub(crate) fn status_failure(facts: &Facts<'_>, region: &str) -> Option<Concern> {
     let StatusFailure { why, since_ms, .. } =
         facts.side(region).failure.as_ref().filter(|_| facts.service.has_agent(region))?;
     let text = format!("`status` of {} fails in {region}: {why}", facts.service.name);
-    Some(finding(facts.now_ms >= since_ms + PATIENCE_MS, text, show(facts)))
+    Some(concern(facts.now_ms >= since_ms + PATIENCE_MS, text, show(facts)))
+}
+
+/// Says for how long the verb of a side has made no progress, with the server's reason.
+pub(super) fn standstill_of(facts: &Facts<'_>, region: &str) -> Option<String> {
+    let progress = facts.side(region).progress.as_ref()?;
+    let time = duration::describe(progress.still_ms());
+    Some(format!(
+        "{} has made no progress in {region} for {time}: {}",
+        facts.service.name, progress.report.text
+    ))
 }
 
 /// A verb that fails on a side that is not yet as it should be.
-pub(super) fn failing_verb(facts: &Facts<'_>, region: &str) -> Option<Finding> {
+pub(super) fn failing_verb(facts: &Facts<'_>, region: &str) -> Option<Concern> {
     let service = &facts.service;
     if let Some(found) = status_failure(facts, region) {
         return Some(found);
     }
+    if facts.side(region).still_ms(Verb::Follow) >= Some(MAX_STILL_MS) {
+        return Some(concern(true, standstill_of(facts, region)?, show(facts)));
+    }
     let is_unfinished = |job: &Job| match job {
         Job::Route => service.record.routed.as_deref() != Some(region),
+        // Just after a run, `status` has not shown its effect yet.
+        Job::Synchronize if service.role(region).is_none() => facts.has_just_failed(*job, region),
         Job::Synchronize => facts.commits() != Some(Commits::Synchronous),
         Job::Stop => !facts.is(region, Role::Stopped),
         _ if facts.has_data() => !service.follows(region),
@@ -57,5 +75,5 @@ pub(super) fn failing_verb(facts: &Facts<'_>, region: &str) -> Option<Finding> {
         .iter()
         .filter(|job| is_unfinished(job))
         .find_map(|job| Some((*job, last_failure(facts, *job, region)?)))?;
-    Some(finding(keeps_failing(facts, job, region), why, show(facts)))
+    Some(concern(keeps_failing(facts, job, region), why, show(facts)))
 }

@@ -90,8 +90,11 @@ pub(super) fn follow<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
 
 /// These may hang: the start of a former writer or of a damaged copy, and a copy whose source has gone away.
 fn is_obsolete(facts: &Facts<'_>, task: &Task) -> bool {
+    let side = facts.side(&task.side);
     match task.job {
-        Job::Start => task.from == task.side || facts.now_ms >= task.began_ms + RECOVERY_MS,
+        Job::Start | Job::Follow if side.is_stuck() => true,
+        Job::Start if task.from == task.side => true,
+        Job::Start => side.progress.is_none() && facts.now_ms >= task.began_ms + RECOVERY_MS,
         Job::Follow => task.began_ms < facts.side(facts.writer).restarted_ms,
         _ => false,
     }

@@ -70,6 +70,17 @@ pub(super) fn change_successor<'a>(facts: &Facts<'a>) -> Verdict<'a> {
     }
 }
 
+/// `status` then shows whether the side was promoted. If it was not, the row `fail over` prefers the other copy.
+pub(super) fn end_promotion<'a>(facts: &Facts<'a>) -> Verdict<'a> {
+    let Some((run, _)) = facts.state.managed_move(facts.service.name) else { return Pass };
+    let has_other = || facts.others().any(|region| facts.service.could_step_in(region));
+    if facts.is_promotion_stuck() && facts.service.file.is_automatic && has_other() {
+        Verdict::act(Order::Cancel(run.into()), Why::Moving(run))
+    } else {
+        Pass
+    }
+}
+
 fn move_to(side: &str) -> Verdict<'_> {
     Verdict::act(Order::Run(Job::Move, side.into()), Why::Takeover(Takeover::Possible(side)))
 }

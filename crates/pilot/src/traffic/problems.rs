@@ -9,8 +9,8 @@ use baton_plan::managed::Job;
 use baton_plan::params::is_in_site;
 
 use super::side::{Side, Symptom, sides};
+use crate::concern::{Concern, PATIENCE_MS, concern, format_outage};
 use crate::facts::Facts;
-use crate::finding::{Finding, PATIENCE_MS, finding, format_outage};
 use crate::problems::risks::{unattended, warnings};
 use crate::problems::show;
 use crate::problems::verbs::{keeps_failing, last_failure, status_failure};
@@ -50,24 +50,24 @@ pub(crate) fn cause(facts: &Facts<'_>) -> String {
 }
 
 /// The most urgent first.
-pub(crate) fn find(facts: &Facts<'_>) -> Vec<Finding> {
+pub(crate) fn find(facts: &Facts<'_>) -> Vec<Concern> {
     let (name, mut all) = (facts.service.name, Vec::new());
     if serves(facts) == Some(false) {
         let down_ms =
             facts.service.record.down_since.map_or(0, |since| facts.now_ms.saturating_sub(since.time_ms));
         let text = format_outage(name, true, &cause(facts));
-        all.push(finding(down_ms.min(facts.needs_served_for_ms()) >= PATIENCE_MS, text, remedy(facts)));
+        all.push(concern(down_ms.min(facts.needs_served_for_ms()) >= PATIENCE_MS, text, remedy(facts)));
     }
     for find in [share, commands] {
         all.extend(
-            sides(facts).filter_map(|side| Some(Finding { region: Some(side.region.into()), ..find(side)? })),
+            sides(facts).filter_map(|side| Some(Concern { region: Some(side.region.into()), ..find(side)? })),
         );
     }
     all.extend(warnings(facts));
     let unexplained = facts.canary.on(|region| facts.canary.failure_on(region).is_none());
     let judged_ms = sides(facts).map(|side| side.share.judged_ms).max().unwrap_or(0);
     all.extend(
-        unexplained.findings(judged_ms, facts.now_ms).into_iter().chain(facts.canary.absence(facts.state)),
+        unexplained.concerns(judged_ms, facts.now_ms).into_iter().chain(facts.canary.absence(facts.state)),
     );
     all.extend(unattended(facts));
     all
@@ -92,18 +92,18 @@ fn remedy<'a>(facts: &'a Facts<'a>) -> Next<'a> {
 }
 
 /// A side that is sick, or lacks its full share.
-fn share(side: Side<'_>) -> Option<Finding> {
+fn share(side: Side<'_>) -> Option<Concern> {
     let Side { facts, region, share, .. } = side;
     let name = facts.service.name;
     Some(match (share.percent?, side.symptom().filter(|_| share.is_sick)) {
         (_, symptom) if let Some(person) = &share.drained_by => {
             let text = format!("{person} has drained {name} in {region}, so it stays out");
             match symptom {
-                Some(symptom) => finding(false, format!("{text}. It is sick: {symptom}"), show(facts)),
-                None => finding(false, text, admit(side)),
+                Some(symptom) => concern(false, format!("{text}. It is sick: {symptom}"), show(facts)),
+                None => concern(false, text, admit(side)),
             }
         }
-        _ if side.is_manual() => finding(
+        _ if side.is_manual() => concern(
             false,
             format!("{name} in {region} was taken out at a balancer, so it stays out"),
             admit(side),
@@ -120,7 +120,7 @@ fn share(side: Side<'_>) -> Option<Finding> {
             let text = format!(
                 "Baton {verb} {name} in {region}{often}: {why}. It returns after {probation} without a fault"
             );
-            finding(drains == MAX_DRAINS, text, show(facts))
+            concern(drains == MAX_DRAINS, text, show(facts))
         }
         (_, Some(symptom)) => {
             let (text, is_late) = (
@@ -132,13 +132,13 @@ fn share(side: Side<'_>) -> Option<Finding> {
                     let asks = side.is_sick() && !facts.service.file.is_automatic;
                     // Baton's own drain may only just have become possible.
                     let is_settled = |other: &str| other == region || facts.age_ms(other) >= PATIENCE_MS;
-                    finding(
+                    concern(
                         asks || is_late && facts.regions().all(is_settled),
                         text,
                         shift(side, Next::Leave),
                     )
                 }
-                false => finding(
+                false => concern(
                     is_late,
                     format!("{text}. Baton leaves it in, because no other side is known to do better"),
                     remedy(facts),
@@ -147,18 +147,18 @@ fn share(side: Side<'_>) -> Option<Finding> {
         }
         _ if side.is_full() => {
             let least = side.traffic?.shares.first().filter(|least| **least < FULL_SHARE)?;
-            finding(
+            concern(
                 false,
                 format!("{name} has only {least} % of its share in {region}, and Baton corrects that"),
                 show(facts),
             )
         }
-        _ if side.role == Some(Role::Starting) => finding(
+        _ if side.role == Some(Role::Starting) => concern(
             false,
             format!("{name} returns to {region} once its servers pass their health checks"),
             show(facts),
         ),
-        (percent, None) => finding(
+        (percent, None) => concern(
             false,
             format!("{name} is returning to {region}, which has {percent} % of its share"),
             show(facts),
@@ -171,7 +171,7 @@ fn ordinal(number: usize) -> &'static str {
 }
 
 /// A side whose commands fail, or cannot run.
-fn commands(side: Side<'_>) -> Option<Finding> {
+fn commands(side: Side<'_>) -> Option<Concern> {
     let (Side { facts, region, .. }, service) = (side, &side.facts.service);
     let job = if side.share.is_in() == Some(false) { Job::Drain } else { Job::Admit };
     if let Some(found) = status_failure(facts, region) {
@@ -179,20 +179,20 @@ fn commands(side: Side<'_>) -> Option<Finding> {
     } else if let Some(why) = last_failure(facts, job, region)
         .filter(|_| side.has_drifted() || side.traffic.is_none() || !facts.side(region).is_current())
     {
-        Some(finding(keeps_failing(facts, job, region), why, show(facts)))
+        Some(concern(keeps_failing(facts, job, region), why, show(facts)))
     } else if !service.has_agent(region) {
         let own = facts.side(region);
         let is_blind = !facts.regions().any(|region| service.has_agent(region))
             && facts.now_ms >= own.heard_ms() + PATIENCE_MS;
         let failure = own.failure.as_ref().map(|failure| format!(", and `status` fails: {}", failure.why));
-        Some(finding(
+        Some(concern(
             is_blind,
             service.describe(region, Obstacle::NoAgent) + &failure.unwrap_or_default(),
             service.remedy(region, Obstacle::NoAgent),
         ))
     } else {
         side.traffic.is_none().then(|| {
-            finding(false, format!("`status` of {} has not answered in {region}", service.name), show(facts))
+            concern(false, format!("`status` of {} has not answered in {region}", service.name), show(facts))
         })
     }
 }

@@ -50,6 +50,11 @@ pub(crate) static COMMANDS: Object = Object {
             "It makes the side a copy of `$BATON_PRIMARY_HOST` from any state, or exits with 77 to keep commits of its own. A service with data needs it.",
         ),
         key(
+            "examine",
+            ACTION,
+            "It changes nothing, and lists in its output `findings` all that would hurt in a move. Baton calls it once a minute.",
+        ),
+        key(
             "prepare",
             ACTION,
             "It fails if a planned move must not begin. `baton ready` and drills call it too.",

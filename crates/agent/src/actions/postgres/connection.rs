@@ -6,10 +6,12 @@
 
 use std::error::Error as _;
 use std::io;
-use std::path::Path;
 use std::time::Duration;
 
-use tokio::net::UnixStream;
+use baton_drivers::net::Stream;
+pub(super) use baton_drivers::net::postgres::describe_error;
+use baton_drivers::net::postgres::{Encryption, UntilClosed, open_stream};
+use baton_drivers::net::tls::Tls;
 use tokio::task::AbortHandle;
 use tokio::time::timeout;
 use tokio_postgres::config::SslMode;
@@ -18,10 +20,8 @@ use tokio_postgres::tls::TlsConnect;
 use tokio_postgres::{Client, Config, Error, NoTls};
 
 use super::params::Postgres;
-use super::stream::{Encryption, UntilClosed};
 use crate::actions::call::NativeCall;
 use crate::actions::canary::RequestError;
-use crate::actions::stream::{Stream, connect_tcp};
 use crate::attempt::Cause;
 
 /// A connection on which the SQL can be executed.
@@ -107,11 +107,22 @@ impl Postgres {
         }
         let unreachable =
             |error| RequestError::Unserved(format!("{} cannot be reached: {error}", self.server_label()));
-        let stream = self.open_stream(port).await.map_err(unreachable).map_err(LoginError::Other)?;
-        let started = match self.tls() {
+        let stream = open_stream(&self.host, port).await.map_err(unreachable).map_err(LoginError::Other)?;
+        let mut started = match self.tls() {
             Some(tls) => start_session(config.ssl_mode(SslMode::Require), stream, tls).await,
             None => start_session(config.ssl_mode(SslMode::Disable), stream, NoTls).await,
         };
+        // A server with only `hostssl` lines refuses the first attempt.
+        let has_no_rule = started.as_ref().err().and_then(Error::code)
+            == Some(&SqlState::INVALID_AUTHORIZATION_SPECIFICATION);
+        if has_no_rule
+            && self.tls().is_none()
+            && !self.is_local()
+            && let Ok(stream) = open_stream(&self.host, port).await
+        {
+            let tls = Encryption { tls: Tls::unverified(), host: self.host.clone() };
+            started = start_session(config.ssl_mode(SslMode::Prefer), stream, tls).await;
+        }
         started.map_err(|error| {
             let why = format!("{} refused the connection: {}", self.server_label(), describe_error(&error));
             // A wrong password, a missing database and a server that is full or shutting down have nothing to do with
@@ -133,7 +144,7 @@ impl Postgres {
         let Ok(port) = self.port() else { return };
         let token = session.client.cancel_token();
         let canceled = async {
-            let Ok(stream) = self.open_stream(port).await else { return };
+            let Ok(stream) = open_stream(&self.host, port).await else { return };
             let _ = match self.tls() {
                 Some(tls) => token.cancel_query_raw(stream, tls).await,
                 None => token.cancel_query_raw(UntilClosed(stream), NoTls).await,
@@ -154,13 +165,6 @@ impl Postgres {
     /// Whether the host is the directory of a Unix socket.
     fn is_local(&self) -> bool {
         self.host.starts_with('/')
-    }
-
-    async fn open_stream(&self, port: u16) -> io::Result<Stream> {
-        if !self.is_local() {
-            return connect_tcp(&self.host, port).await;
-        }
-        Ok(Box::new(UnixStream::connect(Path::new(&self.host).join(format!(".s.PGSQL.{port}"))).await?))
     }
 }
 
@@ -194,12 +198,4 @@ pub(super) fn classify(error: &Error, reason: String) -> RequestError {
 /// The server has one SQLSTATE for a timeout and for a cancellation, and translates its messages. So both count as a timeout.
 pub(super) fn cause_of(error: &Error) -> Cause {
     if error.code() == Some(&SqlState::QUERY_CANCELED) { Cause::TimedOut } else { Cause::Other }
-}
-
-/// The server's own message, or else the client's error with its cause.
-pub(super) fn describe_error(error: &Error) -> String {
-    match error.as_db_error() {
-        Some(db_error) => db_error.message().to_owned(),
-        None => error.source().map_or_else(|| error.to_string(), |cause| format!("{error}: {cause}")),
-    }
 }

@@ -1,8 +1,7 @@
 //! The parameters of the action `postgres`.
 
+use baton_drivers::net::tls::Tls;
 use serde::Deserialize;
-
-use crate::actions::tls::Tls;
 
 /// The parameters in the plan.
 #[derive(Debug, Deserialize)]

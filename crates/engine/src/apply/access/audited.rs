@@ -157,6 +157,8 @@ fn audited_command(command: &Command) -> Option<AuditedCommand<'_>> {
         | Command::CloseGate { .. }
         | Command::PassGate { .. }
         | Command::RecordStatus { .. }
+        | Command::RecordFindings { .. }
+        | Command::RecordProgress { .. }
         | Command::Steer { .. }
         | Command::RecordClients { .. }
         | Command::RecordTrace { .. }

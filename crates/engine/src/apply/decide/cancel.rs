@@ -1,6 +1,5 @@
 //! Applies `baton run cancel`: ends a run, and stops the attempts that can safely be stopped.
 
-use baton_plan::managed::Verb;
 use baton_plan::plan::StepIndex;
 
 use crate::log::{
@@ -70,7 +69,7 @@ impl Transition<'_> {
             // Nobody would know what it has done if it were ended half-way.
             let goes_on = self.rules.cancels_gracefully()
                 && !self.work(index).idempotent
-                && !(self.is_managed() && Verb::of_step(&self.step(index).name) != Some(Verb::Promote))
+                && !self.may_end_verb(index)
                 && self.run.steps[index].attempt().is_some_and(Attempt::is_under_way);
             if !goes_on {
                 self.stop(index);

@@ -1,7 +1,9 @@
-//! Records the answers of `status`.
+//! Records the answers of `status` and `examine`, and the progress of other verbs.
+
+use baton_plan::finding::Finding;
 
 use crate::log::{Answer, Moment, Reply, Stamp};
-use crate::managed::{Status, Surroundings};
+use crate::managed::{ProgressReport, Status, Surroundings};
 use crate::state::State;
 
 impl State {
@@ -27,6 +29,34 @@ impl State {
         {
             self.services.change_clients(name, |clients| clients.note_late_promotion(&run, loss_ms));
         }
+        Ok(Answer::Done)
+    }
+
+    pub(crate) fn record_findings(
+        &mut self,
+        at: Moment,
+        (name, region): (&str, &str),
+        asked_ms: u64,
+        answer: &Result<Vec<Finding>, String>,
+    ) -> Reply {
+        self.require_managed(name)?;
+        self.services.change_managed(at, name, None, |record| {
+            record.note_findings(region, answer.clone(), asked_ms, at.stamp.time_ms)
+        });
+        Ok(Answer::Done)
+    }
+
+    pub(crate) fn record_progress(
+        &mut self,
+        at: Moment,
+        name: &str,
+        token: u64,
+        report: &ProgressReport,
+    ) -> Reply {
+        self.require_managed(name)?;
+        self.services.change_managed(at, name, None, |record| {
+            record.note_progress(token, report.clone(), at.stamp.time_ms)
+        });
         Ok(Answer::Done)
     }
 

@@ -9,7 +9,7 @@ use baton_plan::service::ServiceDefault;
 
 use crate::apply::start::Start;
 use crate::log::{Answer, Mode, Moment, Rejection, Reply, Request, SYSTEM_OPERATOR, Stamp};
-use crate::managed::{Commits, Order, Question, Relation, Report, Role, Task};
+use crate::managed::{Commits, Order, Question, Relation, Report, Role, SideState, Task};
 use crate::run::state::{Heading, Run};
 use crate::services::managed::ManagedService;
 use crate::state::State;
@@ -90,6 +90,8 @@ impl State {
             Order::Cancel(run) if let Some(task) = service.record.tasks.get(run) => {
                 let reason = if service.is_writer_back(task) {
                     "the old primary is back with all data"
+                } else if service.record.sides.get(&task.side).is_some_and(SideState::is_stuck) {
+                    "it makes no progress"
                 } else {
                     "its primary has changed or restarted"
                 };

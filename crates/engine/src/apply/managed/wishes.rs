@@ -5,7 +5,7 @@ use baton_plan::managed::Job;
 use baton_plan::params::is_in_site;
 
 use crate::log::{Answer, Mode, Moment, MoveRequest, MoveResult, Rejection, Reply, Request, ServiceMove};
-use crate::managed::{Acceptance, Pause, Relation, Role, Task, Topology, Wish};
+use crate::managed::{Acceptance, Next, Pause, Relation, Role, Task, Topology, Wish};
 use crate::services::managed::{ManagedService, Obstacle};
 use crate::state::State;
 
@@ -20,11 +20,18 @@ impl State {
         salt: &str,
     ) -> Reply {
         let (service, now_ms) = (self.require_managed(name)?, at.stamp.time_ms);
+        let rules = self.rules();
         match wish {
+            Wish::Resume if let Some(writer) = service.replaced_writer() => {
+                let next = Next::DeclareActive(name, writer);
+                return Err(Rejection::Refused(format!(
+                    "{writer} has another database than before the pause; if that one counts, as after an upgrade, run `{next}` first. `baton status {name}` has the other way"
+                )));
+            }
             Wish::Pause | Wish::Resume => {
                 let pause = (*wish == Wish::Pause)
                     .then(|| Pause { operator: request.operator.clone(), reason: reason.to_owned() });
-                self.services.change_managed(at, name, None, |record| record.set_pause(pause, now_ms));
+                self.services.change_managed(at, name, None, |record| record.set_pause(pause, now_ms, rules));
             }
             Wish::Discard(region) => {
                 self.require_side(name, region)?;
@@ -174,7 +181,7 @@ impl State {
                 "the host of {name} in {region} answers, so Baton needs no word for it; to stop its server, run `baton service pause {name}` first"
             )));
         }
-        let is_first = service.writer().is_none();
+        let (is_first, is_replaced) = (service.writer().is_none(), service.replaced_writer().is_some());
         self.services.change_lease(at, (name, region), Lease::replace_keeper);
         if !is_active {
             self.services.change_lease(at, (name, region), Lease::declare_off);
@@ -182,6 +189,9 @@ impl State {
         self.services.change_managed(at, name, Some(&request.operator), |record| {
             if is_active && is_first {
                 record.adopt(region, |_| false, now_ms);
+            } else if is_active && is_replaced {
+                record.begin_lineage(region, false);
+                record.note_change(region, now_ms);
             }
             record.end_attempts(|own, _| !is_active && own == region, false, now_ms);
         });

@@ -112,11 +112,13 @@ impl Judge<'_> {
                 Some(role) => skip(format!("{side} is {}", role.word())),
             },
             (_, Verb::Check | Verb::Prepare) => {
+                self.require_no_objection()?;
                 self.require_idle(if verb == Verb::Check { side } else { from })
             }
             (Job::Move, Verb::Stop) if !self.is_graceful => skip("the lease fences the primary"),
             (Job::Move, Verb::Stop) => {
                 self.require_idle(from)?;
+                self.require_no_objection()?;
                 self.require_successor(&[Obstacle::NoFence])
             }
             (_, Verb::Stop) => {
@@ -157,6 +159,19 @@ impl Judge<'_> {
     fn role(&self, region: &str) -> Result<Role, Verdict> {
         self.require_idle(region)?;
         self.service.role(region).ok_or_else(|| self.object(region, Obstacle::NoAnswer))
+    }
+
+    /// A person may just have removed the cause of a finding, so the side is examined once more.
+    fn require_no_objection(&self) -> Result<(), Verdict> {
+        let (service, Task { from, side, began_ms, acceptance, .. }) = (&self.service, self.task);
+        for region in [side, from].into_iter().filter(|_| self.is_graceful && acceptance.is_none()) {
+            if let Some(finding) = service.objection(region) {
+                let is_fresh = service.record.sides[region].examination.asked_ms > *began_ms;
+                let reason = format!("in {region}, {}", finding.advice());
+                return Err(self.wait(if is_fresh { 0 } else { PATIENCE_MS }, reason));
+            }
+        }
+        Ok(())
     }
 
     fn require_successor(&self, despite: &[Obstacle]) -> Result<(), Verdict> {

@@ -17,6 +17,12 @@ impl<'a> ManagedService<'a> {
         self.lease_of(region).and_then(|(lease, side)| Some(lease.permit()?.opens(side))).unwrap_or(true)
     }
 
+    /// Whether the permit opens a side, and its keeper has followed that.
+    pub fn takes_clients(&self, region: &str) -> bool {
+        let keeper = self.lease_of(region).and_then(|(lease, side)| lease.keeper(side));
+        self.is_open(region) && keeper.is_none_or(|keeper| keeper.is_open)
+    }
+
     /// Whether the keeper of a side is heard, and can confirm a permit.
     pub fn has_keeper(&self, region: &str) -> bool {
         self.lease_of(region)

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use baton_lease::MARGIN_MS;
 use baton_plan::managed::Job;
 
-use super::ManagedService;
+use super::{ManagedService, Obstacle};
 use crate::managed::{Role, Task};
 
 impl<'a> ManagedService<'a> {
@@ -17,6 +17,9 @@ impl<'a> ManagedService<'a> {
     /// The same if the sides in some regions could not be asked after the fence.
     pub(crate) fn loss_without_ms(&self, region: &str, is_lost: impl Fn(&str) -> bool) -> Option<u64> {
         let writer = self.writer()?;
+        if writer != region && self.incompleteness(writer, region).is_some() {
+            return None;
+        }
         if writer != region && self.has_all_commits(region, is_lost) {
             return Some(0);
         }
@@ -35,12 +38,25 @@ impl<'a> ManagedService<'a> {
         ends.filter_map(|end| self.record.loss_ms(region, end)).min()
     }
 
+    /// Whether a copy could take over within the objective if the open promotion of another one had no effect.
+    pub fn could_step_in(&self, region: &str) -> bool {
+        let Some(former) = self.record.former_writer().filter(|former| *former != region) else {
+            return false;
+        };
+        let closed = self.record.sides.get(former).and_then(|side| side.closed);
+        let loss_ms = closed.and_then(|closed| self.record.loss_ms(region, closed));
+        matches!(self.obstacle(region), None | Some(Obstacle::Loss(_)))
+            && loss_ms.is_some_and(|ms| Some(ms) <= self.file.rpo_ms)
+            && self.incompleteness(former, region).is_none()
+    }
+
     /// Whether commits wait for this copy, or for another one in its place.
     pub fn is_awaited(&self, region: &str) -> bool {
         let history = &self.record.history;
         history.awaited().is_some_and(|awaited| awaited.contains(region))
             && self.record.intact_position(region) >= history.confirmed_by([region].into_iter())
             && !self.lacks_acknowledged_write()
+            && self.writer().is_some_and(|writer| self.incompleteness(writer, region).is_none())
     }
 
     /// All awaited copies have been asked at this time or later.
@@ -99,10 +115,16 @@ impl<'a> ManagedService<'a> {
         is_failover && is_running && is_usable && has_answered && self.is_whole(from)
     }
 
-    /// The better successor has the lower rank: it loses less, has more data, or comes earlier in the file.
+    /// The better successor has the lower rank: it is not unfit, loses less, has more data, or comes earlier in the file.
     pub fn rank(&self, region: &str) -> impl Ord + use<> {
         let place = self.file.sides.iter().position(|side| side.region == region);
-        (self.loss_ms(region).unwrap_or(u64::MAX), Reverse(self.record.intact_position(region)), place)
+        let is_last_resort = self.is_unfit(region) && self.obstacle(region).is_none();
+        (
+            is_last_resort,
+            self.loss_ms(region).unwrap_or(u64::MAX),
+            Reverse(self.record.intact_position(region)),
+            place,
+        )
     }
 
     /// The side that would probably take over if these regions were lost. Positions change all the time, so they do not count.
@@ -110,7 +132,12 @@ impl<'a> ManagedService<'a> {
         let sides = self.file.sides.iter().filter(|side| side.may_take_over).map(|side| side.region.as_str());
         let left = sides.filter(|region| self.writer() != Some(region) && !is_lost(region));
         left.min_by_key(|region| {
-            (self.obstacle(region).is_some(), !self.is_witness(region), !self.follows(region))
+            (
+                self.obstacle(region).is_some(),
+                self.is_unfit(region),
+                !self.is_witness(region),
+                !self.follows(region),
+            )
         })
     }
 }

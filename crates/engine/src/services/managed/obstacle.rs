@@ -72,6 +72,14 @@ impl<'a> ManagedService<'a> {
             (Obstacle::NotRunning, _) => {
                 format!("{region} is {}", self.role(region).map_or("not running", Role::word))
             }
+            (Obstacle::Loss(None), _)
+                if let Some(finding) = self.incompleteness(self.writer().unwrap_or(region), region) =>
+            {
+                format!(
+                    "it is unknown how much {region} would lose, because its last examination had the finding `{}`",
+                    finding.name
+                )
+            }
             (Obstacle::Loss(None), _) => format!("it is unknown how much {region} would lose"),
             (Obstacle::Loss(Some(ms)), _) => {
                 let rpo = self.rules.describe_duration(self.file.rpo_ms.unwrap_or(0));

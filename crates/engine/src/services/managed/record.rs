@@ -1,5 +1,6 @@
 //! Registers a managed service, and keeps the record that other features read in step with it.
 
+use baton_plan::finding::Finding;
 use baton_plan::managed::Job;
 use baton_plan::service::Service;
 
@@ -88,8 +89,9 @@ fn digest(record: &ManagedState) -> impl PartialEq + use<> {
             .as_ref()
             .filter(|_| side.failure.is_none())
             .map(|status| (status.role, status.follows, status.commits, status.awaits.clone()));
+        let findings = Vec::from_iter(side.examination.findings.iter().map(Finding::subject));
         let share = (side.share.percent, side.share.drained_by.is_some(), side.share.is_sick);
-        (answer, side.is_current(), side.relation, side.is_whole, side.may_discard, share)
+        (answer, side.is_current(), side.relation, side.is_whole, side.may_discard, share, findings)
     });
     (
         record.writer.clone(),

@@ -58,7 +58,8 @@ impl OperatorService {
         request: &ApplyRequest,
         caller: &Caller,
     ) -> Result<(ChangeSet, ApplyResponse), Status> {
-        let mut draft = Draft::read(state, request)?;
+        let old_agents = self.require_leader()?.sessions().agents_without_drivers();
+        let mut draft = Draft::read(state, request, &old_agents)?;
         let next = state.rehearse(&draft.changes).map_err(|conflicts| draft.refusal(&conflicts))?;
         let at = |id: &DocumentId, status: Status| nothing_applied(&draft.title(id), &status);
         for id in &draft.changes.changed_ids() {

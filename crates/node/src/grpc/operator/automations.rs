@@ -49,10 +49,14 @@ impl OperatorService {
         request: RegisterAutomationRequest,
         caller: &Caller,
     ) -> Handled<RegisterAutomationResponse> {
-        self.require_leader()?;
+        let old_agents = self.require_leader()?.sessions().agents_without_drivers();
         self.require_automation()?;
         let RegisterAutomationRequest { request_id, source, operator, kind } = request;
         let automation = self.check_source(source.clone()).await?;
+        let automation = self
+            .cluster
+            .read(|state| super::drivers::usable_form(state, &old_agents, automation, &source))
+            .map_err(Status::aborted)?;
         let found = automation.kind();
         if found.word() != kind {
             let found = found.word();

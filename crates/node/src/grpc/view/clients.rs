@@ -53,6 +53,7 @@ pub(super) fn outages(
         has_promoted: outage.announced_ms.is_some(),
         announced_loss_ms: outage.announced_ms.flatten(),
         receipts: outage.receipts.iter().map(receipt).collect(),
+        further_losses: outage.further_losses.clone(),
     };
     let all =
         state.service(service).into_iter().flat_map(|(_, record)| record.clients().outages.iter().rev());

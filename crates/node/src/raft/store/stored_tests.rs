@@ -623,6 +623,22 @@ fn manage_notes(writer: &mut Writer) {
         let record = Command::RecordStatus { service: "notes".into(), region: region.into(), asked, answer };
         writer.apply(record).expect("the answer is kept");
     }
+    if writer.state.rules().records_findings() {
+        let answer = baton_plan::finding::Finding::parse_all("volatile tables:a,b they are lost");
+        let asked_ms = writer.state.stamp.time_ms + 1;
+        writer
+            .apply(Command::RecordFindings {
+                service: "notes".into(),
+                region: "east".into(),
+                asked_ms,
+                answer,
+            })
+            .expect("they are kept");
+        let report = managed::ProgressReport::parse("progress: 1/2 copying").expect("a report");
+        writer
+            .apply(Command::RecordProgress { service: "notes".into(), token: 1, report })
+            .expect("it is taken");
+    }
     let page = Some(Question { text: "it is down".into(), next: "baton service show notes".into() });
     let orders = vec![
         Order::Adopt("east".into()),
@@ -837,4 +853,16 @@ fn a_stored_run_has_every_event() {
             before = link;
         }
     }
+}
+
+#[test]
+fn a_postgres_pair_takes_less_than_ten_kilobytes_in_the_log() {
+    let mut writer = write_log(NEWEST);
+    writer.register_automation(
+        "{apiVersion: baton/v1, kind: Service, metadata: {name: pair}, spec: {uses: postgres, failover: automatic,
+          sides: [{region: east, agent: east-1, host: 10.0.1.7}, {region: west, agent: west-1, host: 10.0.2.7}]}}",
+    );
+    let bytes = codec::encode(writer.log.last().expect("an entry")).len();
+    println!("{bytes} bytes");
+    assert!((1000..10_000).contains(&bytes));
 }

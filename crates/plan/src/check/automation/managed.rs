@@ -67,7 +67,8 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>) -> Option<Service> {
 
     let about = about?;
     let managed = Managed {
-        status: verbs.status(&about.name)?,
+        status: verbs.probe("status", &about.name)?,
+        examine: verbs.probe("examine", &about.name),
         interval_ms: interval_ms?,
         plans: plans::generate(&about, &sides, &verbs, lease_ms),
         is_automatic: is_automatic?.unwrap_or(false),

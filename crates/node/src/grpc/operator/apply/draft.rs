@@ -14,6 +14,7 @@ use tonic::Status;
 
 use crate::grpc::catalogue::TemplateCatalogue;
 use crate::grpc::operator::automations::disabled_warning;
+use crate::grpc::operator::drivers::usable_form;
 
 /// A refusal travels in a header, where a byte can become three.
 const MAX_REFUSAL_BYTES: usize = 4000;
@@ -22,6 +23,7 @@ const MAX_REFUSAL_BYTES: usize = 4000;
 pub(super) struct Draft<'a> {
     state: &'a State,
     request: &'a ApplyRequest,
+    old_agents: &'a [String],
     files: BTreeMap<DocumentId, &'a str>,
     stored_bytes: usize,
     pub(super) changes: ChangeSet,
@@ -29,10 +31,14 @@ pub(super) struct Draft<'a> {
 }
 
 impl<'a> Draft<'a> {
-    pub(super) fn read(state: &'a State, request: &'a ApplyRequest) -> Result<Self, Status> {
+    pub(super) fn read(
+        state: &'a State,
+        request: &'a ApplyRequest,
+        old_agents: &'a [String],
+    ) -> Result<Self, Status> {
         let changes = ChangeSet { set: request.set.clone(), ..ChangeSet::default() };
         let (files, response) = Default::default();
-        let mut draft = Draft { state, request, files, stored_bytes: 0, changes, response };
+        let mut draft = Draft { state, request, old_agents, files, stored_bytes: 0, changes, response };
         let (templates, others): (Vec<_>, Vec<_>) =
             request.files.iter().partition(|(_, source)| is_template(source));
         draft.add_files(&templates, &TemplateCatalogue::of(state))?;
@@ -100,6 +106,13 @@ impl<'a> Draft<'a> {
             }
         }
         let (_, source) = FilePart::of_named(file, &request.files[file]);
+        let document = match document {
+            Document::Automation(new) => match usable_form(self.state, self.old_agents, *new, source) {
+                Ok(automation) => Document::Automation(Box::new(automation)),
+                Err(why) => return Err(self.refusal(&[Conflict::of(&id, Rejection::Refused(why))])),
+            },
+            other => other,
+        };
         if self.state.has_document(&document, source) {
             self.report(
                 &id,

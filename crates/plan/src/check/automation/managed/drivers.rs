@@ -5,6 +5,7 @@ use crate::check::param;
 use crate::check::report::Diagnostics;
 use crate::check::values::read_keyword;
 use crate::document::{self, Node};
+use crate::managed::ManagedSide;
 use crate::nearest::is_same;
 use crate::plan::Param;
 
@@ -14,6 +15,9 @@ const DRIVERS: [(&str, &str); 4] = [
     ("mysql", include_str!(concat!(env!("OUT_DIR"), "/drivers/mysql.yaml"))),
     ("haproxy", include_str!(concat!(env!("OUT_DIR"), "/drivers/haproxy.yaml"))),
 ];
+
+/// The values with the canary's login. If both are empty, they take those of the driver's own login.
+pub(super) const CLIENT_LOGIN: [(&str, &str); 2] = [("client-user", "user"), ("client-password", "password")];
 
 pub(super) struct Driver {
     pub(super) params: Vec<Param>,
@@ -47,9 +51,40 @@ impl Driver {
         Some(Driver { params, file })
     }
 
+    /// Whether it is written in Rust, and knows its own defaults.
+    pub(super) fn is_native(&self) -> bool {
+        self.file.child_node("native").is_some()
+    }
+
+    /// Whether the steps of a native driver must store a value. The password is a secret of these steps.
+    pub(super) fn needs(&self, name: &str, sides: &[ManagedSide]) -> bool {
+        let default =
+            self.params.iter().find(|param| param.name == name).and_then(|param| param.default.as_deref());
+        let is_for_canary = CLIENT_LOGIN.iter().any(|(own, _)| *own == name);
+        name == "password" || !is_for_canary && sides.iter().any(|side| Some(side.value(name)) != default)
+    }
+
     /// One of its commands. `has_value` says whether a parameter is given, because `onlyWith` can require that.
     pub(super) fn command(&self, verb: &str, has_value: impl Fn(&str) -> bool) -> Option<&Node> {
         let needed = self.file.child_node("onlyWith").and_then(|verbs| verbs.child_node(verb)?.text());
         self.file.child_node("commands")?.child_node(verb).filter(|_| needed.is_none_or(has_value))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_steps_of_a_native_driver_store_only_values_without_their_default() {
+        let sides = "[{region: east, agent: e1, host: 10.0.1.7}, {region: west, agent: w1, host: 10.0.2.7, with: {owner: pg}}]";
+        let source = format!(
+            "{{apiVersion: baton/v1, kind: Service, metadata: {{name: shop}}, spec: {{uses: postgres, sides: {sides}}}}}"
+        );
+        let Ok(crate::Automation::Service(service)) = crate::check_automation(&source, crate::builtin())
+        else {
+            panic!("no service")
+        };
+        let has =
+            |name| service.generated_plans()[0].steps[0].with.iter().any(|binding| binding.name == name);
+        assert_eq!(["owner", "host", "user", "client-user"].map(has), [true, true, false, false]);
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use super::drivers::Driver;
+use super::drivers::{CLIENT_LOGIN, Driver};
 use crate::check::automation::dataset::region;
 use crate::check::field::{Field, all_valid, optional};
 use crate::check::fields::Fields;
@@ -117,6 +117,17 @@ fn side(field: Field<'_>, shared: &Values, driver: Option<&Driver>, has_data: bo
     let own = optional(fields.get("with").map(|with| values(with, driver)));
     let mut values = shared.clone();
     values.extend(own?.unwrap_or_default());
+    if driver.is_some() && values.get(CLIENT_LOGIN[0].0).is_some_and(String::is_empty) {
+        if values.get(CLIENT_LOGIN[1].0).is_some_and(|password| !password.is_empty()) {
+            return field.refuse(
+                "the side has a `client-password` without a `client-user`",
+                "add `client-user` to `with`",
+            );
+        }
+        for (name, fallback) in CLIENT_LOGIN {
+            values.insert(name.to_owned(), values.get(fallback).cloned().unwrap_or_default());
+        }
+    }
     if let Some((field, host)) = fields.get("host").zip(host?) {
         if host.matches(':').count() == 1 {
             return field
@@ -196,7 +207,9 @@ fn value(name: &str, entry: Field<'_>, driver: Option<&Driver>) -> Option<String
     };
     if value.contains("${") {
         let help = match (driver, name) {
-            (Some(_), "password") => "write `env:NAME` for a variable of the agents, or `file:PATH`",
+            (Some(_), "password" | "client-password") => {
+                "write `env:NAME` for a variable of the agents, or `file:PATH`"
+            }
             (Some(_), _) => "write the value itself; each side can have its own `with`",
             (None, _) => {
                 "write the value itself, or read a variable in the command: `secrets: {NAME: env:NAME}`"

@@ -24,7 +24,13 @@ const OF_STATUS: [&str; 4] = ["region", SIDES, "primary-host", "primary-port"];
 const OF_ACTIVE_ACTIVE: [&str; 3] = ["status", "drain", "admit"];
 
 /// The verbs of a service, by name.
-pub(super) struct Verbs(BTreeMap<&'static str, StepTemplate>);
+pub(super) struct Verbs(BTreeMap<&'static str, CheckedVerb>);
+
+struct CheckedVerb {
+    template: StepTemplate,
+    /// It belongs to a driver in Rust, which reads only the variables of its parameters.
+    is_native: bool,
+}
 
 impl Verbs {
     pub(super) fn read(fields: &Fields<'_>, driver: Option<&Driver>, sides: &[ManagedSide]) -> Option<Verbs> {
@@ -54,15 +60,22 @@ impl Verbs {
                     None
                 }
                 (Some(field), None) if field.is_mapping() && field.fields(&VERB).is_none() => None,
-                (Some(field), None) => template(name, field.node, sides, field),
-                (None, Some(node)) => template(name, node, sides, place),
+                (Some(field), None) => template(name, field.node, sides, field)
+                    .map(|template| CheckedVerb { template, is_native: false }),
+                (None, Some(node)) => template(name, node, sides, place).map(|mut template| {
+                    let native = driver.filter(|driver| driver.is_native());
+                    template
+                        .params
+                        .retain(|param| native.is_none_or(|driver| driver.needs(&param.name, sides)));
+                    CheckedVerb { template, is_native: native.is_some() }
+                }),
             };
             verbs.insert(name, read);
         }
         let has = |name: &str| verbs.contains_key(name) || own.as_ref().is_some_and(|own| own.has(name));
         let is_synchronous = sides.iter().any(ManagedSide::is_synchronous);
         let has_data = is_synchronous
-            || ["promote", "follow", "prepare", "rehearse", "synchronize"].into_iter().any(has);
+            || ["promote", "follow", "examine", "prepare", "rehearse", "synchronize"].into_iter().any(has);
         let is_active_active = has("drain") || has("admit");
         let needed = match is_active_active {
             true => Vec::from(OF_ACTIVE_ACTIVE.map(|name| (name, true))),
@@ -91,8 +104,13 @@ impl Verbs {
 
     /// A verb whose process has the variables of a managed service.
     pub(super) fn get(&self, name: &str, service: &str, more: &[(&str, &str)]) -> Option<StepTemplate> {
-        let mut verb = self.0.get(name)?.clone();
-        let params = verb.params.iter().map(|param| param.name.as_str());
+        let CheckedVerb { template, is_native } = self.0.get(name)?;
+        let mut verb = template.clone();
+        // Variables cost a further process, and this verb runs all the time.
+        if *is_native && name == "status" {
+            return Some(verb);
+        }
+        let params = verb.params.iter().map(|param| param.name.as_str()).filter(|_| !is_native);
         let shown =
             params.filter(|name| *name == "port" || *name != "region" && GIVEN.contains(name)).map(|name| {
                 (
@@ -116,8 +134,8 @@ impl Verbs {
         Some(verb)
     }
 
-    pub(super) fn status(&self, service: &str) -> Option<Probe> {
-        self.get("status", service, &[]).and_then(as_probe)
+    pub(super) fn probe(&self, name: &str, service: &str) -> Option<Probe> {
+        self.get(name, service, &[]).and_then(as_probe)
     }
 }
 
@@ -189,19 +207,20 @@ fn as_template(name: &str, verb: &Node, sides: &[ManagedSide]) -> Node {
     if verb.child_node("timeout").is_none() {
         let timeout = match name {
             "status" => "10s",
+            "examine" => "30s",
             "follow" | "rehearse" => "12h",
             _ => "5m",
         };
         spec.push(entry("timeout", text(timeout)));
     }
     // An agent asks before it begins any other verb, so the cluster knows which attempts can act.
-    let only_reads = matches!(name, "status" | "prepare" | "rehearse");
+    let only_reads = matches!(name, "status" | "examine" | "prepare" | "rehearse");
     spec.push(entry("idempotent", node(Value::Bool(only_reads, only_reads.to_string()))));
     let given: &[&str] = match name {
         "follow" => &[DISCARD],
         "drain" | "admit" => &[SHARE],
         "synchronize" => &[COMMITS, COPIES],
-        "prepare" | "route" | "stop" => &["standby-host", "standby-port"],
+        "examine" | "prepare" | "route" | "stop" => &["standby-host", "standby-port"],
         _ => &[],
     };
     let own = sides.iter().take(1).flat_map(|side| side.values.keys().map(String::as_str));

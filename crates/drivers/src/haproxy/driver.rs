@@ -1,0 +1,148 @@
+//! The commands of the driver `haproxy`. All balancers are asked at once, so one that does not answer holds nothing up.
+
+use std::collections::BTreeSet;
+use std::process::ExitCode;
+use std::thread::{scope, sleep};
+use std::time::{Duration, Instant};
+use std::{env, fs};
+
+use super::shares::Backend;
+use super::shift::{read_servers, send_commands, split_list};
+use super::socket::{Socket, is_plain};
+use super::stage::{Direction, Server, Stage};
+
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
+/// `status` counts the requests of this time, so a reload or a lost balancer cannot distort a longer count.
+const COUNTING_TIME: Duration = Duration::from_millis(1500);
+/// Connections get this time to end, and servers to pass their health checks.
+const GRACE: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// What one balancer knows about the side.
+struct Sample {
+    share: u32,
+    is_manual: bool,
+    serves: bool,
+    requests: u64,
+    errors: u64,
+    warning: Option<String>,
+}
+
+/// Carries out `status`, `drain` or `admit`. The values of the side are in the environment.
+pub fn operate(verb: &str) -> ExitCode {
+    let value = |name: &str| env::var(format!("BATON_{name}")).unwrap_or_default();
+    let (side, sides, balancers) = (value("SIDE"), value("SIDES"), value("PARAM_BALANCERS"));
+    let backend =
+        Some(value("PARAM_BACKEND")).filter(|name| !name.is_empty()).unwrap_or_else(|| value("SERVICE"));
+    let (regions, to) = (Vec::from_iter(split_list(&sides)), value("SHARE").parse().unwrap_or(0));
+    let stage =
+        Stage { backend: &backend, target: &side, regions: &regions, from: 0, to, direction: Direction::Do };
+    let balancers =
+        Vec::from_iter(split_list(&balancers).map(|address| Socket { address, timeout: ANSWER_TIMEOUT }));
+    let result = match (verb, to) {
+        _ if !is_plain(&backend) => Err(format!("{backend:?} cannot be the name of a backend")),
+        ("status", _) => status(&balancers, stage).and_then(|outputs| {
+            fs::write(value("OUTPUT"), outputs).map_err(|error| format!("cannot write the outputs: {error}"))
+        }),
+        ("drain", 0) | ("admit", 1..=100) => change_all(&balancers, stage),
+        _ => Err(format!("the driver has no command {verb:?} with the share {to}")),
+    };
+    result.inspect_err(|why| eprintln!("{why}")).map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS)
+}
+
+/// The results of the balancers that answer and have the side, and why the others have none.
+fn ask_all<T: Send>(
+    balancers: &[Socket<'_>],
+    stage: Stage<'_>,
+    work: fn(Socket<'_>, &Backend<'_>) -> T,
+) -> Result<(Vec<T>, Vec<String>), String> {
+    let ask = |balancer: Socket<'_>| {
+        let servers = read_servers(balancer, stage)?;
+        let (backend, Stage { backend: name, target, .. }) = (Backend { stage, servers: &servers }, stage);
+        let lacks =
+            || format!("{} has no backend {name} with {target} in the name of a server", balancer.address);
+        backend.own().next().map(|_| work(balancer, &backend)).ok_or_else(lacks)
+    };
+    let (mut results, mut missing) = (Vec::new(), Vec::new());
+    scope(|threads| {
+        for thread in Vec::from_iter(balancers.iter().map(|balancer| threads.spawn(move || ask(*balancer)))) {
+            match thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)) {
+                Ok(result) => results.push(result),
+                Err(why) => missing.push(why),
+            }
+        }
+    });
+    if results.is_empty() { Err(missing.join("; ")) } else { Ok((results, missing)) }
+}
+
+fn status(balancers: &[Socket<'_>], stage: Stage<'_>) -> Result<String, String> {
+    let (samples, missing) = ask_all(balancers, stage, sample)?;
+    let shares = BTreeSet::from_iter(samples.iter().map(|one| one.share));
+    // HAProxy does not check drained servers. It sends nothing to one that returns until that has passed its checks.
+    let role = match shares.last() {
+        _ if samples.iter().any(|one| one.serves) => "primary",
+        Some(100) => "stopped",
+        Some(1..) => "starting",
+        _ => "primary",
+    };
+    let sum = |count: fn(&Sample) -> u64| {
+        samples.iter().map(count).fold(0, u64::saturating_add).min(u32::MAX.into())
+    };
+    let warnings = missing.into_iter().chain(samples.iter().filter_map(|one| one.warning.clone()));
+    Ok(format!(
+        "role={role}\nshare={}\nmanual={}\nrequests={}\nerrors={}\nwarning={}\n",
+        Vec::from_iter(shares.iter().map(u32::to_string)).join(","),
+        samples.iter().any(|one| one.is_manual),
+        sum(|one| one.requests),
+        sum(|one| one.errors),
+        Vec::from_iter(warnings).join("; "),
+    ))
+}
+
+fn sample(balancer: Socket<'_>, first: &Backend<'_>) -> Sample {
+    sleep(COUNTING_TIME);
+    let servers = read_servers(balancer, first.stage);
+    let last = Backend { stage: first.stage, servers: servers.as_deref().unwrap_or(first.servers) };
+    let growth = |count: fn(&Server) -> u64| {
+        let [before, after] =
+            [first, &last].map(|backend| backend.own().map(count).fold(0, u64::saturating_add));
+        after.saturating_sub(before)
+    };
+    let stray = last
+        .stray()
+        .map(|one| format!("{}: the server {} has no side's region in its name", balancer.address, one.name));
+    Sample {
+        share: last.share(),
+        is_manual: last.is_manual(),
+        serves: last.serves(),
+        requests: growth(|one| one.requests),
+        errors: growth(|one| one.errors),
+        warning: balancer.require_admin().err().map(|error| error.to_string()).or(stray),
+    }
+}
+
+fn change_all(balancers: &[Socket<'_>], stage: Stage<'_>) -> Result<(), String> {
+    let (results, missing) = ask_all(balancers, stage, change)?;
+    missing.iter().for_each(|why| println!("{why}"));
+    let failures = Vec::from_iter(results.into_iter().filter_map(Result::err));
+    if failures.is_empty() { Ok(()) } else { Err(failures.join("; ")) }
+}
+
+fn change(balancer: Socket<'_>, backend: &Backend<'_>) -> Result<(), String> {
+    let (stage @ Stage { backend: name, target, to, .. }, address) = (backend.stage, balancer.address);
+    send_commands(balancer, &backend.commands().map_err(|why| format!("{address}: {why}"))?, stage)?;
+    println!("{address}: {target} has {to} %");
+    let deadline = Instant::now() + GRACE;
+    // The next `status` finds a balancer that has gone or was reloaded meanwhile.
+    while let Ok(servers) = read_servers(balancer, stage) {
+        let now = Backend { stage, servers: &servers };
+        let busy = now.own().filter(|one| to == 0 && one.state.is_out() && one.sessions > 0);
+        let closings =
+            Vec::from_iter(busy.map(|one| format!("shutdown sessions server {name}/{}", one.name)));
+        if Instant::now() >= deadline || closings.is_empty() && (to < 100 || now.serves()) {
+            return send_commands(balancer, &closings, stage);
+        }
+        sleep(POLL_INTERVAL);
+    }
+    Ok(())
+}

@@ -1,0 +1,7 @@
+//! The host of a server.
+
+pub(crate) mod files;
+pub(crate) mod owner;
+pub(crate) mod process;
+pub(crate) mod program;
+pub(crate) mod unit;

@@ -1,0 +1,146 @@
+//! Files that survive a power cut, with errors that name them.
+
+use std::fs::{self, DirBuilder, File, Permissions};
+use std::io::{self, ErrorKind, Write};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsExt, lchown, symlink};
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
+use nix::unistd::{Gid, Uid};
+
+use super::owner::as_agent;
+
+/// `None` if it does not exist. Any other failure stays one.
+pub(crate) fn optional<T>(result: io::Result<T>, path: &Path) -> Result<Option<T>> {
+    match result {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        result => result.map(Some).with_context(|| format!("cannot use {}", path.display())),
+    }
+}
+
+pub(crate) fn read(path: &Path) -> Result<Option<String>> {
+    Ok(optional(fs::read(path), path)?.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()))
+}
+
+/// The entries of a directory in the order of their names, without `lost+found`. A missing directory has none.
+pub(crate) fn list(path: &Path) -> Result<Vec<PathBuf>> {
+    let entries = optional(fs::read_dir(path), path)?.into_iter().flatten();
+    let mut paths = entries.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
+    paths.retain(|path| name(path) != "lost+found");
+    paths.sort();
+    Ok(paths)
+}
+
+pub(crate) fn name(path: &Path) -> &str {
+    path.file_name().and_then(|name| name.to_str()).unwrap_or_default()
+}
+
+/// The path that an entry has in another directory.
+pub(crate) fn within(directory: &Path, entry: &Path) -> PathBuf {
+    directory.join(entry.file_name().unwrap_or_default())
+}
+
+pub(crate) fn matching(pattern: &str) -> impl Iterator<Item = PathBuf> + use<> {
+    glob::glob(pattern).into_iter().flatten().flatten()
+}
+
+pub(crate) fn is_same(one: &Path, other: &Path) -> bool {
+    let identity = |path: &Path| fs::metadata(path).ok().map(|found| (found.dev(), found.ino()));
+    one == other || identity(one).is_some_and(|one| Some(one) == identity(other))
+}
+
+pub(crate) fn sync(path: &Path) -> Result<()> {
+    File::open(path)
+        .and_then(|file| file.sync_all())
+        .with_context(|| format!("cannot sync {}", path.display()))
+}
+
+fn sync_parent(path: &Path) -> Result<()> {
+    path.parent().map_or(Ok(()), |parent| sync(parent).or_else(|_| as_agent(|| sync(parent))))
+}
+
+/// Creates an empty file, which works on a full disk too.
+pub(crate) fn touch(path: &Path) -> Result<()> {
+    if !path.exists() {
+        File::options()
+            .append(true)
+            .create(true)
+            .mode(0o600)
+            .open(path)
+            .with_context(|| format!("cannot create {}", path.display()))?;
+    }
+    sync_parent(path)
+}
+
+/// Replaces a file in one step. It keeps its mode, and a link to it stays one.
+pub(crate) fn write(path: &Path, bytes: &[u8]) -> Result<()> {
+    let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
+    let draft = path.with_file_name("baton.draft");
+    let write_draft = || {
+        let mut file = File::options().write(true).create(true).truncate(true).mode(0o600).open(&draft)?;
+        file.set_permissions(
+            fs::metadata(&path).map_or(Permissions::from_mode(0o600), |old| old.permissions()),
+        )?;
+        file.write_all(bytes)?;
+        file.sync_all()
+    };
+    write_draft().with_context(|| format!("cannot write {}", path.display()))?;
+    rename(&draft, &path)
+}
+
+pub(crate) fn rename(from: &Path, to: &Path) -> Result<()> {
+    fs::rename(from, to).with_context(|| format!("cannot move {} to {}", from.display(), to.display()))?;
+    sync_parent(to)
+}
+
+/// Removes a signal or a lock file. Those have no data.
+pub(crate) fn unlink(path: &Path) -> Result<()> {
+    optional(fs::remove_file(path), path).map(drop)
+}
+
+/// Creates a directory for the owner, also in a place where only root may.
+pub(crate) fn make_directory(path: &Path) -> Result<()> {
+    let (user, group) = (Uid::effective().as_raw(), Gid::effective().as_raw());
+    let as_root = || {
+        path.parent().map_or(Ok(()), fs::create_dir_all)?;
+        DirBuilder::new().mode(0o700).create(path)?;
+        lchown(path, Some(user), Some(group))
+    };
+    let made = DirBuilder::new().recursive(true).mode(0o700).create(path).or_else(|_| as_agent(as_root));
+    made.with_context(|| format!("cannot create {}", path.display()))?;
+    sync_parent(path)
+}
+
+/// Copies a file, a link or a directory, and syncs the copy. It replaces files of the same name.
+pub(crate) fn copy(from: &Path, to: &Path) -> Result<()> {
+    let cannot = || format!("cannot copy {} to {}", from.display(), to.display());
+    let found = fs::symlink_metadata(from).with_context(cannot)?;
+    if found.is_dir() {
+        DirBuilder::new().recursive(true).mode(found.mode() | 0o700).create(to).with_context(cannot)?;
+        list(from)?.iter().try_for_each(|entry| copy(entry, &within(to, entry)))?;
+    } else if found.is_symlink() {
+        unlink(to)?;
+        symlink(fs::read_link(from)?, to).with_context(cannot)?;
+    } else if found.is_file() {
+        unlink(to)?;
+        fs::copy(from, to).with_context(cannot)?;
+        // A server takes a key of root that its group may read, and no such key of its own.
+        if found.uid() != Uid::effective().as_raw() {
+            fs::set_permissions(to, Permissions::from_mode(found.mode() & 0o700 | 0o400))?;
+        }
+        sync(to)?;
+    }
+    sync_parent(to)
+}
+
+pub(crate) fn free_bytes(path: &Path) -> Result<u64> {
+    let disk = rustix::fs::statvfs(path)
+        .with_context(|| format!("cannot measure the disk of {}", path.display()))?;
+    Ok(disk.f_bavail.saturating_mul(disk.f_frsize))
+}
+
+/// The space that a directory takes while a program fills it.
+pub(crate) fn used_bytes(path: &Path) -> u64 {
+    let files = walkdir::WalkDir::new(path).into_iter().filter_map(|entry| entry.ok()?.metadata().ok());
+    files.map(|file| file.len()).sum()
+}

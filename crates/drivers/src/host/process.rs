@@ -1,0 +1,98 @@
+//! The processes of a server.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use rustix::process::{Pid, Signal, kill_process};
+
+use super::files;
+use super::owner::as_agent;
+
+/// It may end at any time, and then has no properties.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Process(pub(crate) i32);
+
+impl Process {
+    pub(crate) fn all() -> impl Iterator<Item = Process> {
+        let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
+        entries.filter_map(|entry| Some(Process(entry.file_name().to_str()?.parse().ok()?)))
+    }
+
+    fn path(self, name: &str) -> PathBuf {
+        format!("/proc/{}/{name}", self.0).into()
+    }
+
+    fn read(self, name: &str) -> String {
+        String::from_utf8_lossy(&fs::read(self.path(name)).unwrap_or_default()).into_owned()
+    }
+
+    /// The numbers in a line of one of its files.
+    fn numbers(self, file: &str, key: &str) -> Vec<u64> {
+        let text = self.read(file);
+        let line = text.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix(':'));
+        line.unwrap_or_default().split_whitespace().filter_map(|word| word.parse().ok()).collect()
+    }
+
+    /// Whether it is one of these programs, and works in this directory.
+    pub(crate) fn is_one_of(self, programs: &[&str], directory: &Path) -> bool {
+        let is_there = || files::is_same(&self.path("cwd"), directory);
+        programs.iter().any(|program| self.read("comm").contains(program))
+            && (is_there() || as_agent(is_there))
+    }
+
+    /// Whether it has this id in its container.
+    pub(crate) fn is_known_as(self, inner: Process) -> bool {
+        matches!(self.numbers("status", "NSpid")[..], [_, .., last] if i32::try_from(last) == Ok(inner.0))
+    }
+
+    pub(crate) fn children(self) -> Vec<Process> {
+        Process::all()
+            .filter(|other| other.numbers("status", "PPid") == [u64::from(self.0.unsigned_abs())])
+            .collect()
+    }
+
+    pub(crate) fn title(self) -> String {
+        self.read("cmdline").replace('\0', " ").trim().to_owned()
+    }
+
+    pub(crate) fn unit(self) -> Option<String> {
+        let groups = self.read("cgroup");
+        groups
+            .lines()
+            .filter_map(|line| line.rsplit('/').next())
+            .find(|name| name.ends_with(".service"))
+            .map(str::to_owned)
+    }
+
+    /// A number that grows while it reads, writes or computes.
+    pub(crate) fn work(self) -> u64 {
+        const TIMES: std::ops::Range<usize> = 11..13;
+        let stat = self.read("stat");
+        let fields = stat.rsplit(')').next().unwrap_or_default().split_whitespace();
+        let ticks = fields.skip(TIMES.start).take(TIMES.len()).filter_map(|field| field.parse::<u64>().ok());
+        ticks.chain(self.numbers("io", "rchar")).chain(self.numbers("io", "wchar")).sum()
+    }
+
+    /// A process that has just ended needs no signal.
+    pub(crate) fn signal(self, signal: Signal) {
+        if let Some(pid) = Pid::from_raw(self.0.max(0)) {
+            let _ = kill_process(pid, signal);
+        }
+    }
+
+    pub(crate) fn kill_with_descendants(self) {
+        self.signal(Signal::STOP);
+        let parents =
+            Vec::from_iter(Process::all().map(|process| (process, process.numbers("status", "PPid"))));
+        let mut left = vec![self];
+        while let Some(next) = left.pop() {
+            left.extend(
+                parents
+                    .iter()
+                    .filter(|(_, parent)| *parent == [u64::from(next.0.unsigned_abs())])
+                    .map(|(child, _)| child),
+            );
+            next.signal(Signal::KILL);
+        }
+    }
+}

@@ -1,0 +1,47 @@
+//! Runs the programs of a server, with none of the agent's secrets and settings.
+
+use std::env;
+use std::ffi::OsStr;
+use std::process::{Command, Stdio};
+
+use anyhow::{Context, Result, bail, ensure};
+
+use super::owner;
+use super::process::Process;
+use crate::runtime::wait_until;
+
+/// The last two let the agent find the processes of an attempt.
+const INHERITED: [&str; 6] = ["PATH", "LANG", "TZ", "LD_LIBRARY_PATH", "BATON_TOKEN", "BATON_AGENT_HOME"];
+
+pub(crate) fn command(program: impl AsRef<OsStr>) -> Command {
+    let ((name, home), mut command) = (owner::account(), Command::new(program));
+    command.env_clear().envs(INHERITED.into_iter().filter_map(|name| Some((name, env::var_os(name)?))));
+    command.env("HOME", home).env("USER", name).stdin(Stdio::null());
+    command
+}
+
+/// The output of a program that succeeds, in English.
+pub(crate) fn read(command: &mut Command) -> Result<String> {
+    let name = command.get_program().display().to_string();
+    let done = command.env("LC_ALL", "C").output().with_context(|| format!("cannot run {name}"))?;
+    match String::from_utf8_lossy(&done.stderr).trim() {
+        _ if done.status.success() => Ok(String::from_utf8_lossy(&done.stdout).trim_end().to_owned()),
+        "" => bail!("{name} has failed: {}", done.status),
+        reason => bail!("{reason}"),
+    }
+}
+
+/// Runs a program that prints into the log of the step. An error of `watch` ends it.
+pub(crate) fn run(command: &mut Command, mut watch: impl FnMut(Process) -> Result<()>) -> Result<()> {
+    let name = command.get_program().display().to_string();
+    let mut child = command.spawn().with_context(|| format!("cannot run {name}"))?;
+    let process = Process(child.id().cast_signed());
+    let watched = wait_until(|| Ok(child.try_wait()?.is_some() || watch(process).map(|()| false)?));
+    if watched.is_err() {
+        process.kill_with_descendants();
+    }
+    let status = child.wait()?;
+    watched?;
+    ensure!(status.success(), "{name} has failed");
+    Ok(())
+}

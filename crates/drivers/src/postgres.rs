@@ -1,0 +1,61 @@
+//! The driver `postgres`.
+//!
+//! | question | file |
+//! |---|---|
+//! | Where are the data and the programs? | `side` |
+//! | What do the server's files say? | `config`, `control`, `history`, `wal`; `stored` combines them |
+//! | How does the driver ask a server? | `session`, `conninfo` |
+//! | Does the server run? How is it started and stopped? | `server`, `launcher` |
+//! | Which commits wait for a copy? Which slots does Baton keep? | `synchronous`, `slots` |
+//! | What would hurt in a move? | `examine`; `findings` decides, and `settings.txt` classes all settings |
+//! | How does a side become a copy? | `follow`, and its folder |
+//! | What do the other verbs do? | the files with their names |
+
+mod config;
+mod conninfo;
+mod control;
+mod examine;
+mod findings;
+mod follow;
+mod history;
+mod launcher;
+mod prepare;
+mod promote;
+#[cfg(test)]
+mod recorded;
+mod rehearse;
+mod route;
+mod server;
+mod session;
+mod side;
+mod slots;
+mod start;
+mod status;
+mod stop;
+mod stored;
+mod synchronous;
+mod wal;
+
+use anyhow::Result;
+
+use self::side::Side;
+use crate::call::{Outputs, Values};
+use crate::exit::refuse;
+
+pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
+    let side = &Side::enter(values)?;
+    match verb {
+        "status" => return status::status(side),
+        "examine" => return examine::examine(side),
+        "follow" => return follow::follow(side),
+        "rehearse" => return rehearse::rehearse(side),
+        "stop" => return stop::stop(side),
+        "start" => start::start(side)?,
+        "promote" => promote::promote(side)?,
+        "prepare" => prepare::prepare(side)?,
+        "synchronize" => synchronous::synchronize(side)?,
+        "route" => route::route(side)?,
+        _ => refuse!("the driver postgres has no command {verb:?}; upgrade this agent"),
+    }
+    Ok(Outputs::new())
+}

@@ -1,0 +1,186 @@
+//! The verb `examine`. It collects facts, and changes nothing.
+
+use std::path::PathBuf;
+
+use anyhow::{Result, ensure};
+use baton_plan::finding::{self, Finding, FindingKind};
+use rustix::fs::{Access, access};
+use rustix::io::Errno;
+
+use super::conninfo::Conninfo;
+use super::findings::{self, Server, about};
+use super::launcher::Launcher;
+use super::session::{NoLogin, Session};
+use super::side::{Address, Side};
+use super::slots;
+use crate::call::Outputs;
+use crate::exit::one_line;
+use crate::host::unit::{Unit, has_systemd};
+use crate::host::{files, owner};
+
+const PROGRAMS: [&str; 6] = ["postgres", "psql", "pg_ctl", "pg_controldata", "pg_basebackup", "pg_rewind"];
+
+pub(super) fn examine(side: &Side) -> Result<Outputs> {
+    Ok(vec![(finding::OUTPUT, Vec::from_iter(find(side)?.iter().map(Finding::to_string)).join("\n"))])
+}
+
+/// A standby is compared with its primary, so this fails without one, and the earlier findings stand.
+pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
+    side.require_database()?;
+    side.require_visible_server()?;
+    ensure!(side.server()?.is_some(), "no server runs in {side}");
+    let (launcher, session) = (Launcher::find(side)?, Session::local(side)??);
+    let own = read_server(side, &session)?;
+    let mut all = of_host(&launcher)?;
+    all.extend(missing_libraries(&launcher, &session, &own)?);
+    all.extend(findings::of_server(side, &own)?);
+    if own.is_standby {
+        let address = side.primary()?;
+        all.extend(findings::of_copy(side, &own, &read_server(side, &Session::open(side, &address)?)?)?);
+        all.extend(unlogged_tables(side, &session)?);
+        all.extend(replication(side, &address)?);
+        let login = Conninfo::parse(own.settings.get("primary_conninfo"))?;
+        // A password in the server's own environment cannot be tried here.
+        if login.get("password").or(login.get("passfile")).is_some()
+            && let Err(error) = login.try_replication(side)
+        {
+            all.push(risk(
+                "primary-conninfo",
+                &format!(
+                    "the standby could not connect again; correct its primary_conninfo: {}",
+                    cause(&error)
+                ),
+            ));
+        }
+    } else if let Ok(copy) = side.standby() {
+        all.extend(replication(side, &copy)?);
+    }
+    Ok(all)
+}
+
+fn read_server(side: &Side, session: &Session) -> Result<Server> {
+    let settings = session.settings()?;
+    ensure!(
+        settings.get("is_superuser") == "on",
+        "{} is no superuser; correct the value user",
+        side.value("user")
+    );
+    Ok(Server { settings, slots: slots::list(session)?, ..session.row(include_str!("sql/examine.sql"))? })
+}
+
+fn risk(name: &str, text: &str) -> Finding {
+    Finding::new(FindingKind::Risk, name, text)
+}
+
+/// libpq repeats the address before each cause.
+fn cause(error: &anyhow::Error) -> String {
+    one_line(error.to_string().rsplit(" failed: ").next().unwrap_or_default())
+}
+
+fn replication(side: &Side, other: &Address) -> Result<Option<Finding>> {
+    let failure = match Session::open(side, other) {
+        Ok(_) => Conninfo::of_driver(side, other).try_replication(side).err(),
+        Err(error) if error.kind == NoLogin::Rejected => Some(error.into()),
+        Err(error) => return Err(error.into()),
+    };
+    Ok(failure.map(|error| {
+        risk(
+            "replication",
+            &format!("it could not be rebuilt from {other}; check pg_hba.conf there: {}", cause(&error)),
+        )
+    }))
+}
+
+fn of_host(launcher @ Launcher { side, unit, .. }: &Launcher<'_>) -> Result<Vec<Finding>> {
+    let missing = PROGRAMS.into_iter().filter(|name| !side.bin.join(name).exists()).map(str::to_owned);
+    let mut all = Vec::from_iter(about(FindingKind::Risk, "programs", missing.collect(), |names| {
+        format!("{} lacks {names}; install them", side.bin.display())
+    }));
+    if let Err(error) = launcher.setting("port") {
+        let first = error.root_cause().to_string();
+        let first = first.lines().next().and_then(|line| line.rsplit(":  ").next()).unwrap_or_default();
+        all.push(risk(
+            "settings",
+            &format!("the server would not start again; correct its settings: {first}"),
+        ));
+    }
+    let unreadable = files::list(&side.data)?
+        .into_iter()
+        .filter(|path| access(path, Access::READ_OK) == Err(Errno::ACCESS));
+    all.extend(about(FindingKind::Risk, "unreadable-files", unreadable.map(|path| files::name(&path).to_owned()).collect(), |names| {
+        format!("it could neither be rebuilt nor copied, because its user cannot read {names} in {side}; move that away")
+    }));
+    if let Some(unit @ Unit(name)) = unit {
+        if !unit.is_manageable() {
+            all.push(risk(
+                "unit",
+                &format!(
+                    "the user {} may not start and stop {name}; run the agent as root",
+                    owner::account().0
+                ),
+            ));
+        }
+        if !unit.has_boot_guard()? {
+            let line = format!(
+                "ExecStartPre=+/usr/bin/baton keeper check {}",
+                side.values.variable("BATON_SERVICE")
+            );
+            all.push(risk("boot-guard", &format!("after a boot, {name} could start without its keeper; give it `{line}`, as in the manual's postgres.md")));
+        }
+    } else if let Some(server) = side.server()?.filter(|_| has_systemd())
+        && let Some(other) = server.process.unit().map(Unit)
+        && other.property("MainPID")? == server.process.0.to_string()
+    {
+        all.push(risk("unit", &format!("Baton could not find {} once it is stopped; begin its name with postgresql, and give it Environment=PGDATA={side}", other.0)));
+    }
+    if is_disk_full(side)? {
+        all.push(Finding::new(FindingKind::Unfit, "disk", &format!("the disk of {side} is full; make room")));
+    }
+    Ok(all)
+}
+
+/// The libraries that the next start would not find.
+fn missing_libraries(launcher: &Launcher<'_>, session: &Session, own: &Server) -> Result<Option<Finding>> {
+    // The finding `settings` covers an error.
+    let Ok(wanted) = launcher.setting("shared_preload_libraries") else { return Ok(None) };
+    let standard: String = session.get("SELECT setting FROM pg_config WHERE name = 'PKGLIBDIR'")?;
+    let exists = |name: &str| {
+        let mut paths = own.settings.get("dynamic_library_path").split(':').map(|directory| {
+            PathBuf::from_iter([directory, name].map(|part| part.replace("$libdir", &standard)))
+        });
+        paths.any(|path| path.exists() || path.with_added_extension("so").exists())
+    };
+    let missing = findings::libraries(&wanted).into_iter().filter(|name| !exists(name));
+    Ok(about(FindingKind::Risk, "libraries", missing.collect(), |names| {
+        format!("the server would not start again; install {names}, or correct shared_preload_libraries")
+    }))
+}
+
+pub(super) fn is_disk_full(side: &Side) -> Result<bool> {
+    const SEGMENT_BYTES: u64 = 16 << 20;
+    Ok(files::free_bytes(&side.data)?.min(files::free_bytes(&side.file("pg_wal"))?) < SEGMENT_BYTES)
+}
+
+/// A standby has the catalogues too, and a session there keeps nobody from dropping or copying a database.
+fn unlogged_tables(side: &Side, session: &Session) -> Result<Option<Finding>> {
+    let databases: Vec<String> = session.get("ARRAY(SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate AND datconnlimit <> -2 ORDER BY 1)")?;
+    let mut tables = Vec::new();
+    for database in databases {
+        let sql = "ARRAY(SELECT concat_ws('.', current_database(), relnamespace::regnamespace, relname) FROM pg_class
+            WHERE relpersistence = 'u' AND (relkind = 'r' OR relkind = 'S' AND NOT EXISTS (SELECT FROM pg_depend WHERE objid = pg_class.oid AND deptype IN ('a', 'i')))
+            ORDER BY 1 LIMIT 1000)";
+        match Session::open_database(side, &session.address, &database) {
+            Err(error) if error.kind == NoLogin::Rejected => {
+                return Ok(Some(Finding::new(
+                    FindingKind::Volatile,
+                    "unlogged-tables",
+                    &format!("a move would empty any unlogged tables of {database}, and Baton {error}"),
+                )));
+            }
+            session => tables.extend(session?.get::<Vec<String>>(sql)?),
+        }
+    }
+    Ok(about(FindingKind::Volatile, "unlogged-tables", tables, |names| {
+        format!("a move would empty the unlogged tables {names}; use ALTER TABLE … SET LOGGED")
+    }))
+}

@@ -1,0 +1,178 @@
+//! Decides which settings and objects of a server would hurt in a move. `settings.txt` classes all settings that could.
+
+use anyhow::Result;
+use baton_plan::finding::Finding;
+use baton_plan::finding::FindingKind::{self, Incomplete, Risk, Unfit, Volatile};
+use serde::Deserialize;
+
+use super::config::TARGETS;
+use super::control::{LIMITS, low_limit};
+use super::launcher::is_temporary;
+use super::session::Settings;
+use super::side::Side;
+use super::slots::{AWAITED_SLOTS, PREFIX, Slot};
+use super::synchronous::{Awaited, STANDBY_NAMES};
+
+const VERSIONS: std::ops::RangeInclusive<u64> = 15..=18;
+const MAX_NAMED: usize = 3;
+
+#[derive(Debug, Clone, Deserialize)]
+pub(super) struct Server {
+    pub(super) is_standby: bool,
+    pub(super) is_paused: bool,
+    pub(super) subscriptions: Vec<String>,
+    pub(super) wrong_lines: Vec<String>,
+    pub(super) inner_tablespaces: Vec<String>,
+    /// The limits that wait for a restart.
+    pub(super) pending: Settings,
+    pub(super) senders: u64,
+    #[serde(skip)]
+    pub(super) settings: Settings,
+    #[serde(skip)]
+    pub(super) slots: Vec<Slot>,
+}
+
+/// A finding, if it has any objects. `text` gets the first of their names.
+pub(super) fn about(
+    kind: FindingKind,
+    name: &str,
+    objects: Vec<String>,
+    text: impl FnOnce(&str) -> String,
+) -> Option<Finding> {
+    let names = match objects.len() {
+        0 => return None,
+        1..=MAX_NAMED => objects.join(", "),
+        count => format!("{} and {} more", objects[..MAX_NAMED].join(", "), count - MAX_NAMED),
+    };
+    Some(Finding::new(kind, name, &text(&names)).about(objects))
+}
+
+pub(super) fn libraries(setting: &str) -> Vec<String> {
+    setting.split_terminator(',').map(|name| name.trim_matches([' ', '"']).to_owned()).collect()
+}
+
+fn when(applies: bool, kind: FindingKind, name: &str, text: &str) -> Option<Finding> {
+    applies.then(|| Finding::new(kind, name, text))
+}
+
+/// The findings about a server in either role.
+pub(super) fn of_server(side: &Side, own: &Server) -> Result<Vec<Finding>> {
+    let settings = &own.settings;
+    let off = |name: &str, harm: &str| {
+        when(settings.get(name) == "off", Risk, name, &format!("{harm}, because {name} is off; turn it on"))
+    };
+    let too_low = |name: &str, least: u64| {
+        anyhow::Ok(when(
+            settings.number(name)? < least,
+            Risk,
+            name,
+            &format!("{name} leaves no room for a new copy; raise it to at least {least}"),
+        ))
+    };
+    let (names, slots) = (settings.intended(STANDBY_NAMES), settings.intended(AWAITED_SLOTS));
+    let waits = side.has("synchronous") || !names.is_empty() || !slots.is_empty();
+    let (version, sides) =
+        (settings.number("server_version_num")? / 10_000, side.values.list("sides").len() as u64);
+    let foreign_slots =
+        own.slots.iter().filter(|slot| !slot.is_temporary && !slot.name.starts_with(PREFIX)).count() as u64;
+    let leftovers = settings.0.iter().filter(|(name, value)| is_temporary(name, value));
+    let all = [
+        when(Awaited::parse(names).count > 1, Unfit, STANDBY_NAMES, &format!("its commits would wait for {names}, and Baton provides one standby; lower {STANDBY_NAMES}")),
+        when(waits && settings.get("allow_alter_system") == "off", Unfit, "allow_alter_system", "its commits could not go on without a standby, because allow_alter_system is off; turn it on"),
+        when(slots.contains(',') || !slots.is_empty() && side.names_copies(), Unfit, AWAITED_SLOTS, &format!("its subscribers would wait for the slots {slots}; Baton provides one such slot, and only for two sides")),
+        when(!VERSIONS.contains(&version), Risk, "version", &format!("this release of Baton is not tested with PostgreSQL {version}; upgrade one of them")),
+        when(!settings.get("promote_trigger_file").is_empty(), Risk, "promote_trigger_file", "another program could promote it; remove promote_trigger_file"),
+        when(settings.get("wal_receiver_timeout") == "0", Risk, "wal_receiver_timeout", "as a standby, it would not notice a broken connection; set wal_receiver_timeout"),
+        when(settings.get("wal_receiver_status_interval") == "0", Risk, "wal_receiver_status_interval", "as a standby, it would not report its position; set wal_receiver_status_interval"),
+        off("fsync", "a power cut can damage its data unnoticed"),
+        off("hot_standby", "Baton cannot ask it while it is a standby"),
+        off("update_process_title", "it would not hand over its log once it is closed"),
+        // A base backup needs two senders and two slots.
+        too_low("max_wal_senders", sides.max(own.senders + 1))?,
+        too_low("max_replication_slots", foreign_slots + sides + 1)?,
+        about(Risk, "subscriptions", own.subscriptions.clone(), |names| {
+            format!("a failover can lose rows of this server's subscriptions {names}, because a closed primary goes on consuming them; disable them, or let another server subscribe")
+        }).filter(|_| !own.is_standby),
+        about(Risk, "pg_hba", own.wrong_lines.clone(), |lines| format!("the server would not start again; correct {lines}")),
+        about(Risk, "leftovers", leftovers.map(|(name, _)| name.clone()).collect(), |names| format!("an interrupted step has changed {names}; remove the last such line from postgresql.auto.conf, and reload")),
+        about(Risk, "tablespaces", own.inner_tablespaces.clone(), |names| format!("it could not be rebuilt, because the tablespaces {names} are inside its data directory; move them out")),
+    ];
+    Ok(all.into_iter().flatten().collect())
+}
+
+/// The findings about a standby beside its primary.
+pub(super) fn of_copy(side: &Side, own: &Server, primary: &Server) -> Result<Vec<Finding>> {
+    let settings = &own.settings;
+    let only_here = |kind: FindingKind, name: &str, value: &str, harm: &str| {
+        let other = primary.settings.get(name);
+        when(
+            settings.get(name) == value && other != value,
+            kind,
+            name,
+            &format!("{harm}, because {name} is {value} here and {other} on the primary; make them the same"),
+        )
+    };
+    let libraries = |server: &Server| libraries(server.settings.get("shared_preload_libraries"));
+    let missing_libraries = libraries(primary).into_iter().filter(|name| !libraries(own).contains(name));
+    let is_lasting = |slot: &&Slot| slot.is_logical && slot.is_valid && !slot.is_temporary;
+    let is_copied = |slot: &&Slot| own.slots.iter().filter(is_lasting).any(|own| own.name == slot.name);
+    let (copied, lost): (Vec<_>, Vec<_>) = primary.slots.iter().filter(is_lasting).partition(is_copied);
+    let unguarded =
+        copied.iter().filter(|slot| slot.fails_over && primary.settings.intended(AWAITED_SLOTS).is_empty());
+    let low = low_limit(settings, &primary.settings)?;
+    let rising =
+        LIMITS.into_iter().filter(|name| primary.pending.number(name).ok() > settings.number(name).ok());
+    let [waits, primary_waits] =
+        [own, primary].map(|server| !server.settings.intended(STANDBY_NAMES).is_empty());
+    let has_target = TARGETS.iter().any(|name| !settings.get(name).is_empty());
+    let all = [
+        when(
+            own.is_paused && low.is_none() && !has_target,
+            Unfit,
+            "replay",
+            "its replay is paused; call pg_wal_replay_resume()",
+        ),
+        low.map(|text| Finding::new(Unfit, "limits", &text)),
+        when(
+            has_target,
+            Incomplete,
+            "recovery_target",
+            "its replay ends at a recovery target; remove that, and restart the standby",
+        ),
+        when(
+            settings.number("recovery_min_apply_delay")? > 0,
+            Unfit,
+            "recovery_min_apply_delay",
+            "it would first have to replay its recovery_min_apply_delay; give the side `failover: never`",
+        ),
+        about(Risk, "pending-limits", rising.map(str::to_owned).collect(), |names| {
+            format!(
+                "the next restart of the primary raises {names}; first raise that here, and restart the standby"
+            )
+        }),
+        when(
+            primary_waits && !waits && !side.has("synchronous"),
+            Risk,
+            "synchronous",
+            "as the primary, its commits would wait for no copy, unlike those of the present one; write `synchronous: true` under `with`",
+        ),
+        only_here(Unfit, "default_transaction_read_only", "on", "clients could not write"),
+        only_here(Risk, "archive_mode", "off", "it would archive no log"),
+        only_here(Risk, "wal_level", "replica", "it could feed no subscriber"),
+        only_here(Risk, "track_commit_timestamp", "off", "it would lose the times of commits"),
+        about(Risk, "shared_preload_libraries", missing_libraries.collect(), |names| {
+            format!("it does not load {names} as the primary does; add them to shared_preload_libraries")
+        }),
+        about(Volatile, "logical-slots", lost.iter().map(|slot| slot.name.clone()).collect(), |names| {
+            format!(
+                "a move would lose the logical slots {names}; drop them, or make them failover slots, as in the manual's postgres-setups.md"
+            )
+        }),
+        about(Risk, "failover-slots", unguarded.map(|slot| slot.name.clone()).collect(), |names| {
+            format!(
+                "the subscribers of {names} can get rows that a failover loses; set {AWAITED_SLOTS} on all servers"
+            )
+        }),
+    ];
+    Ok(all.into_iter().flatten().collect())
+}

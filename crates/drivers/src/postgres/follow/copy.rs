@@ -1,0 +1,229 @@
+//! Gives a server new content, from the primary or from a backup.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, ensure};
+use serde::Deserialize;
+
+use super::primary::Primary;
+use super::replace::{NEW, Place, Rebuild};
+use crate::host::{files, program};
+use crate::postgres::config::AutoConf;
+use crate::postgres::conninfo::Conninfo;
+use crate::postgres::control::Control;
+use crate::postgres::session::Session;
+use crate::postgres::side::{Address, Side};
+use crate::postgres::wal::segment_start;
+use crate::progress::Progress;
+
+/// Measuring a copy reads all of its directories, so the verb rests for this many times as long afterwards.
+const REST_FACTOR: u32 = 10;
+
+#[derive(Deserialize)]
+pub(in crate::postgres) struct Tablespace {
+    pub(in crate::postgres) oid: u32,
+    path: String,
+    pub(in crate::postgres) bytes: u64,
+}
+
+impl Tablespace {
+    /// The others lie in the data directory.
+    pub(in crate::postgres) fn is_linked(&self) -> bool {
+        self.path.starts_with('/')
+    }
+}
+
+pub(in crate::postgres) fn tablespaces(session: &Session) -> Result<Vec<Tablespace>> {
+    let sql = "SELECT json_build_object('oid', oid::bigint, 'path', pg_tablespace_location(oid), 'bytes', pg_tablespace_size(oid)) FROM pg_tablespace";
+    // Millions of files take minutes.
+    session.run_while(sql, |_| Ok(()))?.iter().map(|row| Ok(serde_json::from_str(row)?)).collect()
+}
+
+/// The command that copies a server into a directory, and each linked tablespace into another.
+pub(in crate::postgres) fn base_backup<'a>(
+    side: &Side,
+    source: &Address,
+    into: &Path,
+    places: impl Iterator<Item = (&'a Tablespace, PathBuf)>,
+) -> Command {
+    let mut command = Conninfo::of_driver(side, source).program(side, "pg_basebackup", "-d");
+    command.args(["-w", "--checkpoint=fast", "-D"]).arg(into);
+    command.args(side.value("copy-rate").strip_suffix('B').map(|rate| format!("--max-rate={rate}")));
+    for (space, path) in places {
+        command
+            .arg("-T")
+            .arg([&*space.path, &path.to_string_lossy()].map(|path| path.replace('=', "\\=")).join("="));
+    }
+    command
+}
+
+/// The words of pgBackRest before its command, if the service names a stanza.
+pub(super) fn pgbackrest_flags(side: &Side) -> Option<Vec<String>> {
+    let flag = |name: &str, value: &str| (!value.is_empty()).then(|| format!("--{name}={value}"));
+    Some(
+        [flag("stanza", side.value("pgbackrest"))?]
+            .into_iter()
+            .chain(flag("config", side.value("pgbackrest-config")))
+            .collect(),
+    )
+}
+
+struct Transfer<'a> {
+    rebuild: &'a Rebuild<'a>,
+    primary: &'a Primary,
+    spaces: Vec<Tablespace>,
+    data: Place,
+    log: Place,
+    linked: Vec<Place>,
+}
+
+pub(super) fn copy(rebuild: &Rebuild<'_>, primary: &Primary) -> Result<()> {
+    let (side, spaces) = (rebuild.side, tablespaces(&primary.session)?);
+    let whole = |path: PathBuf| Place { path, prefix: String::new(), tablespace: None };
+    let linked = spaces.iter().filter(|space| space.is_linked()).map(|space| Place {
+        path: rebuild.own_tablespace(space.oid).unwrap_or_else(|| space.path.clone().into()),
+        prefix: format!("PG_{}_", primary.major),
+        tablespace: Some(space.oid),
+    });
+    let log = side.data.join(fs::read_link(side.file("pg_wal")).unwrap_or_else(|_| "pg_wal".into()));
+    let transfer = Transfer {
+        rebuild,
+        primary,
+        data: whole(side.data.clone()),
+        log: whole(log),
+        linked: linked.collect(),
+        spaces,
+    };
+    if !rebuild.is_copied() {
+        transfer.fetch()?;
+        rebuild.note_copied()?;
+    }
+    transfer.places().filter(|place| place.path.exists()).try_for_each(|place| rebuild.swap(place))?;
+    // A new disk gets the settings of the primary, but not its name.
+    AutoConf::edit(side, |file| _ = file.remove(|name, _| name == "primary_conninfo"))
+}
+
+impl Transfer<'_> {
+    fn places(&self) -> impl Iterator<Item = &Place> {
+        [&self.data, &self.log].into_iter().chain(&self.linked)
+    }
+
+    fn make_room(&self) -> Result<()> {
+        self.places().try_for_each(|place| self.rebuild.make_room(place))
+    }
+
+    fn fetch(&self) -> Result<()> {
+        let side = self.rebuild.side;
+        for place in &self.linked {
+            let (path, is_own) = (
+                place.path.display(),
+                place.tablespace.and_then(|oid| self.rebuild.own_tablespace(oid)).is_some(),
+            );
+            ensure!(
+                !place.path.starts_with(&side.data),
+                "the tablespace {path} is inside the data directory; move it out, or copy the server by hand"
+            );
+            ensure!(
+                is_own || place.old_content()?.is_empty(),
+                "the tablespace {path} has files that may belong to another server; move them away"
+            );
+        }
+        self.places().try_for_each(|place| files::make_directory(&place.path))?;
+        self.make_room()?;
+        for place in [&self.data].into_iter().chain(&self.linked) {
+            let own =
+                self.spaces.iter().filter(|space| space.is_linked().then_some(space.oid) == place.tablespace);
+            let (needed, free) = (
+                own.map(|space| space.bytes).sum::<u64>().div_ceil(1 << 20),
+                files::free_bytes(&place.path)? >> 20,
+            );
+            ensure!(
+                free > needed,
+                "the copy needs {needed} MiB in {}, and {free} are free; make room, or give the service with: {{delete: first}}",
+                place.path.display()
+            );
+        }
+        // A backup that has not led to a standby will not at the second time.
+        if let Some(flags) = pgbackrest_flags(side)
+            && !self.rebuild.follows_failed_copy()?
+        {
+            match self.restore_backup(flags) {
+                Ok(()) => return Ok(()),
+                Err(error) => eprintln!(
+                    "warning: the copy comes from the primary, because the backup is of no use: {error:#}"
+                ),
+            }
+            self.make_room()?;
+        }
+        let copied = self.copy_primary();
+        if copied.is_err() {
+            self.make_room()?;
+        }
+        copied.with_context(|| format!("the copy of {} has failed", self.primary.session.address))
+    }
+
+    fn copy_primary(&self) -> Result<()> {
+        let (side, log) = (self.rebuild.side, self.log.path.join(NEW));
+        let places = self
+            .spaces
+            .iter()
+            .filter(|space| space.is_linked())
+            .zip(self.linked.iter().map(|place| place.path.join(NEW)));
+        let mut command = base_backup(side, &self.primary.session.address, &side.file(NEW), places);
+        self.watch(command.arg("--waldir").arg(&log), "copying the primary", || {
+            // The newest file may be incomplete, and its first record may begin in the one before.
+            let received = files::list(&log)?
+                .iter()
+                .filter_map(|file| segment_start(files::name(file), self.primary.segment_bytes))
+                .max();
+            Ok(received.unwrap_or(0).saturating_sub(self.primary.segment_bytes))
+        })
+    }
+
+    fn restore_backup(&self, flags: Vec<String>) -> Result<()> {
+        let (side, mut command) = (self.rebuild.side, program::command("pgbackrest"));
+        self.places().try_for_each(|place| files::make_directory(&place.path.join(NEW)))?;
+        command
+            .args(flags)
+            .arg(format!("--pg1-path={}", side.file(NEW).display()))
+            .args(["--type=preserve", "--no-link-all"]);
+        // Any other tablespace of the backup would be written to its old place.
+        let others = self.log.path.join(NEW).join("tablespaces");
+        command.arg(format!("--tablespace-map-all={}", others.display()));
+        command.args(self.linked.iter().filter_map(|place| {
+            Some(format!("--tablespace-map={}={}", place.tablespace?, place.path.join(NEW).display()))
+        }));
+        // The archive has the log of this time.
+        self.watch(command.arg("restore"), "restoring the backup", || self.primary.session.flushed())?;
+        ensure!(!others.exists(), "it has a tablespace that the primary has dropped");
+        let restored = Control::parse(&program::read(side.program("pg_controldata").arg(side.file(NEW)))?)?;
+        let is_ancestor = restored.system == self.primary.system
+            && self.primary.history.timeline_at(restored.checkpoint) == restored.timeline;
+        ensure!(is_ancestor, "it belongs to another history");
+        Ok(())
+    }
+
+    /// `needed_from` says from where on the primary must still hold its log.
+    fn watch(&self, command: &mut Command, text: &str, needed_from: impl Fn() -> Result<u64>) -> Result<()> {
+        let total = self.spaces.iter().map(|space| space.bytes).sum();
+        let (mut progress, mut due) = (Progress::begin(text, Some(total)), Instant::now());
+        program::run(command, |_| {
+            let began = Instant::now();
+            if began >= due {
+                let done = [&self.data]
+                    .into_iter()
+                    .chain(&self.linked)
+                    .map(|place| files::used_bytes(&place.path.join(NEW)))
+                    .sum();
+                progress.report(done, text);
+                due = Instant::now()
+                    + (began.elapsed() * REST_FACTOR).clamp(Duration::from_secs(1), Duration::from_secs(30));
+                self.primary.release_log_before(needed_from()?);
+            }
+            self.primary.require_alive()
+        })
+    }
+}

@@ -1,0 +1,338 @@
+//! Gives a server the settings of a standby, and waits until it streams.
+
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+use rustix::process::Signal;
+use serde::Deserialize;
+
+use super::copy::pgbackrest_flags;
+use super::primary::Primary;
+use super::save::PASSFILE;
+use crate::host::files;
+use crate::postgres::config::AutoConf;
+use crate::postgres::conninfo::Conninfo;
+use crate::postgres::control::LIMITS;
+use crate::postgres::history::History;
+use crate::postgres::launcher::{Launcher, TIMELINE, is_temporary, shell_words};
+use crate::postgres::session::literal;
+use crate::postgres::slots::{self, AWAITED_SLOTS, copy_name};
+use crate::postgres::stop::clear_targets;
+use crate::postgres::stored::Stored;
+use crate::postgres::synchronous::{Awaited, STANDBY_NAMES, Waiting};
+use crate::progress::Progress;
+use crate::runtime::wait_until;
+
+/// A running standby that makes no progress for this long is restarted.
+const RECONNECT_PATIENCE: Duration = Duration::from_secs(5);
+/// The archive gets this time for a segment that the primary has removed.
+const ARCHIVE_PATIENCE: Duration = Duration::from_secs(30);
+/// The server connects under this name if it has no other.
+const DEFAULT_NAME: &str = "walreceiver";
+
+pub(super) struct Standby<'a> {
+    launcher: &'a Launcher<'a>,
+    primary: &'a Primary,
+    name: String,
+    slot: String,
+    delay: Duration,
+    needs_restart: bool,
+    /// The primary's time before the server connects.
+    since: String,
+}
+
+#[derive(Deserialize)]
+struct Stream {
+    has_caught_up: bool,
+    is_new: bool,
+    flushed: u64,
+}
+
+impl<'a> Standby<'a> {
+    /// Points a running standby at the primary. A restart would begin a long replay anew, or end the stream of a delayed one.
+    pub(super) fn reconnect(launcher: &Launcher<'_>, primary: &Primary) -> Result<bool> {
+        if launcher.config()?.targets().next().is_some() {
+            return Ok(false);
+        }
+        let standby = Standby::configure(launcher, primary)?;
+        launcher.side.signal(Signal::HUP)?;
+        Ok(!standby.needs_restart && standby.await_stream(|still| Ok(still >= RECONNECT_PATIENCE))?)
+    }
+
+    pub(super) fn configure(launcher: &'a Launcher<'a>, primary: &'a Primary) -> Result<Standby<'a>> {
+        let (side, region) = (launcher.side, launcher.side.value("region"));
+        clear_targets(launcher)?;
+        // These can only have come with the primary's settings, or from this server's time as one.
+        AutoConf::edit(side, |file| {
+            file.remove(is_temporary);
+            for name in [STANDBY_NAMES, AWAITED_SLOTS] {
+                if let Some(intended) = file
+                    .remove(|own, _| own.strip_prefix("baton.") == Some(name))
+                    .filter(|value| !value.is_empty())
+                {
+                    file.set(name, &intended);
+                }
+            }
+        })?;
+        let mut changes = settings_for_start(launcher, primary)?;
+        let needs_restart = !changes.is_empty();
+        let own = Conninfo::parse(&launcher.setting("primary_conninfo")?).unwrap_or_default();
+        let of_primary = Conninfo::parse(primary.settings.get("primary_conninfo")).unwrap_or_default();
+        let awaited = Awaited::parse(primary.settings.intended(STANDBY_NAMES));
+        let (name, slot) = if side.names_copies() || awaited.regions().is_some() {
+            (copy_name(region), copy_name(region))
+        } else {
+            let own_name = own
+                .get("application_name")
+                .map_or_else(|| launcher.setting("cluster_name"), |name| Ok(name.to_owned()))?;
+            let primary_name =
+                of_primary.get("application_name").unwrap_or(primary.settings.get("cluster_name"));
+            let is_served =
+                Waiting::of(&primary.session)?.receivers.iter().any(|one| awaited.accepts(&one.name));
+            (
+                choose_name(&own_name, region, primary_name, &awaited, is_served).to_owned(),
+                choose_slot(launcher, primary)?,
+            )
+        };
+        let mut login = choose_login(launcher, primary, own, of_primary)?.with("application_name", &name);
+        if syncs_slots(launcher, primary)? && login.get("dbname").is_none() {
+            login = login.with("dbname", "postgres");
+        }
+        changes.push(("primary_conninfo", login.to_string()));
+        changes.extend((!slot.is_empty()).then(|| ("primary_slot_name", slot.clone())));
+        if let Some(flags) = pgbackrest_flags(side)
+            && launcher.setting("restore_command")?.is_empty()
+        {
+            let flags = shell_words(flags.iter().map(String::as_str)).replace('%', "%%");
+            changes.push((
+                "restore_command",
+                format!("pgbackrest {flags} --pg1-path=\"$PWD\" archive-get %f \"%p\""),
+            ));
+        }
+        AutoConf::edit(side, |file| changes.iter().for_each(|(name, value)| file.set(name, value)))?;
+        let delay = Duration::from_millis(launcher.setting("recovery_min_apply_delay")?.parse()?);
+        let standby = Standby {
+            launcher,
+            primary,
+            name,
+            slot,
+            delay,
+            needs_restart,
+            since: primary.session.get("now()")?,
+        };
+        standby.watch_primary()?;
+        Ok(standby)
+    }
+
+    /// During a long replay, the primary's `status` may drop the slot as unused.
+    fn watch_primary(&self) -> Result<()> {
+        if self.slot.is_empty() {
+            self.primary.require_alive()
+        } else {
+            slots::provide(&self.primary.session, &self.slot)
+        }
+    }
+
+    /// False if the log that the server needs is gone.
+    pub(super) fn start(&self) -> Result<bool> {
+        let timeline = self.primary.history.timeline;
+        // The archive may not have this file yet.
+        if let Some(text) = &self.primary.history_file {
+            files::write(&self.launcher.side.file(&History::file(timeline)), text.as_bytes())?;
+        }
+        self.launcher.start(Some(timeline), || self.watch_primary())?;
+        let patience = if self.launcher.config()?.get("restore_command").is_some() {
+            ARCHIVE_PATIENCE
+        } else {
+            RECONNECT_PATIENCE
+        };
+        self.await_stream(|still| {
+            Ok(still >= patience
+                && !self.primary.has_log(Stored::read(self.launcher.side)?.end.unwrap_or(u64::MAX))?)
+        })
+    }
+
+    /// `gives_up` gets the time without progress.
+    fn await_stream(&self, gives_up: impl Fn(Duration) -> Result<bool>) -> Result<bool> {
+        const CATCHING_UP: &str = "catching up with the primary";
+        let (side, began, mut progress, mut streams) =
+            (self.launcher.side, Instant::now(), Progress::begin(CATCHING_UP, None), false);
+        let sql = format!(
+            "SELECT state = 'streaming' AS has_caught_up, backend_start > {} AS is_new, flush_lsn - '0/0' AS flushed
+             FROM pg_stat_replication WHERE application_name = {} AND flush_lsn IS NOT NULL",
+            literal(&self.since),
+            literal(&self.name)
+        );
+        wait_until(|| {
+            self.watch_primary()?;
+            if side.server()?.is_none() {
+                return Err(self.launcher.failure("the server has stopped"));
+            }
+            let is_receiving = side.is_receiving();
+            let mut own = self.primary.session.rows::<Stream>(&sql)?;
+            own.retain(|stream| stream.is_new || is_receiving);
+            // A delayed standby takes its new name only when it needs more log.
+            streams = own.iter().any(|stream| stream.has_caught_up) || is_receiving && !self.delay.is_zero();
+            let text = if began.elapsed() < self.delay {
+                "replaying its own log after recovery_min_apply_delay"
+            } else {
+                CATCHING_UP
+            };
+            let done = [
+                side.replay_progress(),
+                own.first().map_or(0, |stream| stream.flushed),
+                began.elapsed().min(self.delay).as_secs(),
+            ];
+            progress.report(
+                done.into_iter().fold(0, u64::saturating_add),
+                &self.launcher.explain(&progress, text),
+            );
+            Ok(streams || gives_up(progress.still_for())?)
+        })?;
+        if streams {
+            self.resume_awaited_slot()?;
+        }
+        Ok(streams)
+    }
+
+    /// A promotion has let the subscribers go on without this copy.
+    fn resume_awaited_slot(&self) -> Result<()> {
+        let is_suspended = self.primary.settings.get(AWAITED_SLOTS).is_empty();
+        if is_suspended && awaited_slot(self.primary) == Some(&self.slot) {
+            self.primary.session.replace_setting(AWAITED_SLOTS, &self.slot, "")?;
+            println!("subscribers wait for the slot {} again", self.slot);
+        }
+        Ok(())
+    }
+}
+
+fn awaited_slot(primary: &Primary) -> Option<&str> {
+    Some(primary.settings.intended(AWAITED_SLOTS).trim_matches([' ', '"']))
+        .filter(|name| !name.is_empty() && !name.contains(','))
+}
+
+/// The changes that take effect only at a start.
+fn settings_for_start(launcher: &Launcher<'_>, primary: &Primary) -> Result<Vec<(&'static str, String)>> {
+    let (side, mut changes) = (launcher.side, Vec::new());
+    // A copy onto an empty disk has the primary's settings.
+    if launcher.setting("port")? != side.value("port") {
+        changes.push(("port", side.value("port").to_owned()));
+    }
+    let (addresses, host) = (launcher.setting("listen_addresses")?, primary.session.address.host.as_str());
+    let listed = Vec::from_iter(addresses.split(',').map(str::trim));
+    if listed.contains(&host) && !listed.contains(&side.value("host")) {
+        changes.push((
+            "listen_addresses",
+            Vec::from_iter(listed.iter().map(|one| if *one == host { side.value("host") } else { one }))
+                .join(","),
+        ));
+    }
+    for name in LIMITS {
+        let needed = primary.settings.number(name)?;
+        if launcher.setting(name)?.parse::<u64>()? < needed {
+            println!("raised {name} to the primary's {needed}");
+            changes.push((name, needed.to_string()));
+        }
+    }
+    if launcher.setting(TIMELINE)? != "latest" {
+        changes.push((TIMELINE, "latest".to_owned()));
+    }
+    Ok(changes)
+}
+
+fn syncs_slots(launcher: &Launcher<'_>, primary: &Primary) -> Result<bool> {
+    Ok(primary.major >= 17 && launcher.setting("sync_replication_slots")? == "on")
+}
+
+/// The server's own login if that works, else the one that the primary had as a standby, else the driver's.
+fn choose_login(
+    Launcher { side, .. }: &Launcher<'_>,
+    primary: &Primary,
+    own: Conninfo,
+    of_primary: Conninfo,
+) -> Result<Conninfo> {
+    let (address, user) = (&primary.session.address, side.value("user"));
+    let working = |login: Conninfo| {
+        (login != Conninfo::default())
+            .then(|| login.at(address))
+            .filter(|login| login.try_replication(side).is_ok())
+    };
+    if let Some(login) = working(own) {
+        return Ok(login);
+    }
+    let login = working(of_primary).unwrap_or_else(|| {
+        println!("no primary_conninfo of the two servers works here, so this one replicates as {user}");
+        Conninfo::of_driver(side, address)
+    });
+    let Some(password) = login.get("password").filter(|_| login.get("user").is_none_or(|own| own == user))
+    else {
+        return Ok(login);
+    };
+    // Roles for monitoring can read the settings.
+    let file = side.file(PASSFILE);
+    files::write(
+        &file,
+        format!("*:*:*:*:{}\n", password.replace('\\', "\\\\").replace(':', "\\:")).as_bytes(),
+    )?;
+    eprintln!(
+        "warning: {} now has the password of the superuser {user}; to avoid that, give primary_conninfo a role for replication",
+        file.display()
+    );
+    Ok(login.with("password", "").with("passfile", &file.to_string_lossy()))
+}
+
+/// The server's own name, unless commits wait for a standby and would not accept it. Then a free one, and the primary's own last.
+fn choose_name<'a>(
+    own: &'a str,
+    region: &'a str,
+    of_primary: &str,
+    awaited: &Awaited<'a>,
+    is_served: bool,
+) -> &'a str {
+    let own = match own {
+        "" if awaited.names.contains(&DEFAULT_NAME) => DEFAULT_NAME,
+        "" => region,
+        own => own,
+    };
+    let listed = awaited.names.iter().copied().min_by_key(|name| (*name != region, *name == of_primary));
+    listed.filter(|_| !is_served && !awaited.accepts(own)).unwrap_or(own)
+}
+
+/// The slot for which subscribers wait, else the server's own, else one of Baton's if the pair uses slots.
+fn choose_slot(launcher: &Launcher<'_>, primary: &Primary) -> Result<String> {
+    let (all, own) = (slots::list(&primary.session)?, launcher.setting("primary_slot_name")?);
+    let is_free = |name: &&str| !all.iter().any(|slot| slot.name == *name && slot.reader.is_some());
+    let needs_slot = !primary.settings.get("primary_slot_name").is_empty() || syncs_slots(launcher, primary)?;
+    Ok(match awaited_slot(primary).filter(is_free) {
+        Some(name) => name.to_owned(),
+        None if own.starts_with(slots::PREFIX) || own.is_empty() && needs_slot => {
+            copy_name(launcher.side.value("region"))
+        }
+        None => own,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_standby_keeps_its_name_unless_commits_would_wait_forever() {
+        for (own, setting, is_served, expected) in [
+            ("", "", false, "west"),
+            ("db2", "*", false, "db2"),
+            ("DB2", "db1, db2", false, "DB2"),
+            ("", "\"walreceiver\"", true, "walreceiver"),
+            ("15/main", "FIRST 1 (db1, db2)", false, "db2"),
+            ("15/main", "db3, west", false, "west"),
+            ("15/main", "db1", false, "db1"),
+            ("15/main", "north", true, "15/main"),
+        ] {
+            assert_eq!(
+                choose_name(own, "west", "db1", &Awaited::parse(setting), is_served),
+                expected,
+                "{own} {setting}"
+            );
+        }
+    }
+}

@@ -1,0 +1,270 @@
+//! Starts and stops a server in the way of its host: through its unit, or with its earlier options.
+
+use std::path::{Path, PathBuf};
+use std::process::{Child, Stdio};
+use std::time::Duration;
+
+use anyhow::{Context, Error, Result, anyhow};
+use rustix::fs::{Access, access};
+use rustix::process::Signal;
+
+use super::config::{AutoConf, Config};
+use super::history::History;
+use super::server::Phase;
+use super::side::{DEBIAN_CONFIGS, STANDBY_SIGNAL, Side};
+use super::stored::Stored;
+use crate::host::unit::{self, Unit};
+use crate::host::{files, program};
+use crate::progress::Progress;
+use crate::runtime::{holds_within, sleep, wait_until};
+
+/// The server records its options. Those after this one were for a single start.
+const TEMPORARY: &str = "--baton.temporary=on";
+/// With this line, no checkpoint removes log that a standby or a rewind still needs.
+const HOLD_LOG: (&str, &str) = ("wal_keep_size", "1000TB");
+/// With this line, a standby finds nothing in its archive.
+pub(super) const SKIP_ARCHIVE: (&str, &str) =
+    ("restore_command", "false # until Baton has promoted this server");
+
+pub(super) const TIMELINE: &str = "recovery_target_timeline";
+
+pub(super) struct Launcher<'a> {
+    pub(super) side: &'a Side,
+    pub(super) unit: Option<Unit>,
+    pub(super) log: PathBuf,
+    options: Vec<String>,
+}
+
+impl<'a> Launcher<'a> {
+    pub(super) fn find(side: &'a Side) -> Result<Launcher<'a>> {
+        let mut launcher = Launcher::without_systemd(side)?;
+        let of_debian = launcher.unit.take();
+        if unit::has_systemd() {
+            launcher.unit = find_unit(&unit::describe_all("postgres*.service")?, &side.data).or(of_debian);
+        }
+        Ok(launcher)
+    }
+
+    /// It starts no process, and is enough to read the settings.
+    pub(super) fn without_systemd(side: &'a Side) -> Result<Launcher<'a>> {
+        let recorded =
+            files::read(&side.rebuild_marker().unwrap_or_else(|| side.data.clone()).join("postmaster.opts"))?;
+        let options = parse_options(&recorded.unwrap_or_default());
+        let mut launcher = Launcher { side, unit: None, log: side.file("startup.log"), options };
+        let is_own =
+            |file: &PathBuf| Config::read(file).is_ok_and(|config| files::is_same(&config.data, &side.data));
+        if let Some(file) = files::matching(DEBIAN_CONFIGS).find(is_own) {
+            let cluster =
+                Vec::from_iter(file.iter().skip(3).take(2).map(|part| part.to_string_lossy())).join("-");
+            if access("/var/log/postgresql", Access::WRITE_OK).is_ok() {
+                launcher.log = format!("/var/log/postgresql/postgresql-{cluster}.log").into();
+            }
+            launcher.unit = Some(Unit(format!("postgresql@{cluster}.service")));
+            if launcher.config_file().is_none() {
+                launcher.options.extend(["-c".to_owned(), format!("config_file={}", file.display())]);
+            }
+        }
+        Ok(launcher)
+    }
+
+    fn config_file(&self) -> Option<&str> {
+        let mut pairs = self.options.iter().filter_map(|option| option.split_once('='));
+        pairs.rfind(|(name, _)| name.replace('-', "_").ends_with("config_file")).map(|(_, file)| file)
+    }
+
+    pub(super) fn config(&self) -> Result<Config> {
+        Config::read(&self.side.file(self.config_file().unwrap_or("postgresql.conf")))
+    }
+
+    /// The value that a setting would have after a start.
+    pub(super) fn setting(&self, name: &str) -> Result<String> {
+        let value = program::read(
+            self.side.program("postgres").args(["-C", name, "-D"]).arg(&self.side.data).args(&self.options),
+        );
+        value.with_context(|| format!("the settings of {} cannot be read", self.side))
+    }
+
+    /// Starts the server unless it runs, and waits until it has started. An error of `watch` ends the wait.
+    ///
+    /// A standby heads for the newest timeline in its archive. If that is the one of a test restore, the standby gets this one, or its own.
+    pub(super) fn start(&self, timeline: Option<u32>, mut watch: impl FnMut() -> Result<()>) -> Result<()> {
+        let side = self.side;
+        let knows_foreign = timeline.is_some() && History::known_timelines(side)?.last().copied() > timeline;
+        if !knows_foreign {
+            let started = self.start_as_it_is(&mut watch);
+            if started.is_ok() || side.server()?.is_some() || !side.file(STANDBY_SIGNAL).exists() {
+                return started;
+            }
+        }
+        let timeline =
+            timeline.map_or_else(|| Stored::read(side).map(|own| own.log.history.timeline), Ok)?.to_string();
+        AutoConf::edit(side, |file| file.append(TIMELINE, &timeline))?;
+        let started = self.start_as_it_is(watch);
+        // Backups of this server would not start with it after the next promotion.
+        AutoConf::edit(side, |file| _ = file.remove(|name, value| name == TIMELINE && value == timeline))
+            .and(started)
+    }
+
+    fn start_as_it_is(&self, watch: impl FnMut() -> Result<()>) -> Result<()> {
+        self.side.remove_stale_locks()?;
+        let starter = match &self.unit {
+            _ if self.side.server()?.is_some() => None,
+            Some(unit) if unit.is_manageable() => Some(unit.begin_start()?),
+            unit => {
+                if let Some(Unit(name)) = unit {
+                    eprintln!(
+                        "warning: the agent may not start {name}, so systemctl does not control this server"
+                    );
+                }
+                Some(self.spawn(&[])?)
+            }
+        };
+        self.await_start(starter, watch)
+    }
+
+    /// Starts the server outside of its unit, with further options.
+    pub(super) fn start_with(&self, options: &[&str]) -> Result<()> {
+        self.side.remove_stale_locks()?;
+        self.await_start(Some(self.spawn(&[&[TEMPORARY], options].concat())?), || Ok(()))
+    }
+
+    fn spawn(&self, more: &[&str]) -> Result<Child> {
+        let options = shell_words(self.options.iter().map(String::as_str).chain(more.iter().copied()));
+        let mut pg_ctl = self.side.program("pg_ctl");
+        pg_ctl
+            .args(["start", "-w", "-t", "86400", "-o", &options, "-D"])
+            .arg(&self.side.data)
+            .arg("-l")
+            .arg(&self.log);
+        pg_ctl.stdout(Stdio::null()).spawn().context("cannot run pg_ctl")
+    }
+
+    /// Debian's unit succeeds even if the server has not started, so only the server's own state counts.
+    fn await_start(&self, mut starter: Option<Child>, mut watch: impl FnMut() -> Result<()>) -> Result<()> {
+        const STARTING: &str = "starting the server";
+        let mut progress = Progress::begin(STARTING, None);
+        wait_until(|| {
+            let has_ended = starter
+                .as_mut()
+                .map_or(Ok(true), |starter| starter.try_wait().map(|status| status.is_some()))?;
+            match self.side.phase()? {
+                None if has_ended => return Err(self.failure("the server has not started")),
+                Some(Phase::Running) if has_ended => return Ok(true),
+                _ => progress.report(self.side.replay_progress(), &self.explain(&progress, STARTING)),
+            }
+            watch().map(|()| false)
+        })
+    }
+
+    /// The text for some work, with the server's complaint if it stands still.
+    pub(super) fn explain(&self, progress: &Progress, work: &str) -> String {
+        match progress.still_for().as_secs() {
+            5.. if let Some(complaint) = self.side.complaint(&self.log) => {
+                format!("{work}; the server says: {complaint}")
+            }
+            _ => work.to_owned(),
+        }
+    }
+
+    pub(super) fn failure(&self, what: &str) -> Error {
+        let complaint = self.side.complaint(&self.log).map(|text| format!(": {text}")).unwrap_or_default();
+        let place = self
+            .unit
+            .as_ref()
+            .map_or(self.log.display().to_string(), |Unit(name)| format!("journalctl -u {name}"));
+        anyhow!("{what}{complaint}; read {place}")
+    }
+
+    /// Waits until the server has written its last record, and aborts it after this time.
+    pub(super) fn shut_down(&self, patience: Duration) -> Result<()> {
+        let side = self.side;
+        if let Some(unit) = self.unit.as_ref().filter(|unit| unit.is_manageable())
+            && unit.begin_stop().is_ok()
+            && side.server()?.map(|file| file.process.0.to_string()) == Some(unit.property("MainPID")?)
+        {
+            // The unit would count as failed if its own command found no server.
+            holds_within(Duration::from_secs(2), || side.has_stopped())?;
+        }
+        side.signal(Signal::INT)?;
+        if holds_within(patience, || side.has_stopped())? { Ok(()) } else { side.abort() }
+    }
+
+    /// The same, and the last checkpoint removes no log. A full disk must not keep the server from stopping.
+    pub(super) fn shut_down_keeping_log(&self, patience: Duration) -> Result<()> {
+        if self.side.server()?.is_some()
+            && AutoConf::edit(self.side, |file| file.append(HOLD_LOG.0, HOLD_LOG.1)).is_ok()
+        {
+            self.side.signal(Signal::HUP)?;
+            sleep(Duration::from_millis(100))?;
+        }
+        let stopped = self.shut_down(patience);
+        self.remove_temporary_settings();
+        stopped
+    }
+
+    pub(super) fn remove_temporary_settings(&self) {
+        if let Err(error) = AutoConf::edit(self.side, |file| _ = file.remove(is_temporary)) {
+            eprintln!("warning: {error:#}");
+        }
+    }
+}
+
+/// A running server shows a size in megabytes.
+pub(super) fn is_temporary(name: &str, value: &str) -> bool {
+    [HOLD_LOG, (HOLD_LOG.0, "1048576000"), SKIP_ARCHIVE].contains(&(name, value))
+}
+
+pub(super) fn shell_words<'a>(words: impl Iterator<Item = &'a str>) -> String {
+    Vec::from_iter(words.map(|word| format!("'{}'", word.replace('\'', r"'\''")))).join(" ")
+}
+
+/// The options in `postmaster.opts`, without the data directory.
+fn parse_options(text: &str) -> Vec<String> {
+    let quoted = text.trim_end().split_once('"').and_then(|(_, rest)| rest.strip_suffix('"'));
+    let words = quoted.into_iter().flat_map(|quoted| quoted.split("\" \""));
+    let mut options = Vec::from_iter(words.take_while(|word| *word != TEMPORARY).map(str::to_owned));
+    while let Some(at) = options.iter().position(|word| word == "-D") {
+        options.drain(at..options.len().min(at + 2));
+    }
+    options
+}
+
+/// The unit that runs a server, and names this directory in its command or its environment.
+fn find_unit(descriptions: &str, data: &Path) -> Option<Unit> {
+    descriptions.split("\n\n").find_map(|text| {
+        let name = text.lines().find_map(|line| line.strip_prefix("Id="))?;
+        let mut programs =
+            text.split_whitespace().filter_map(|word| word.strip_prefix("path=")?.rsplit('/').next());
+        let is_server = name.starts_with("postgresql")
+            || programs.any(|program| ["postgres", "postmaster", "pg_ctl"].contains(&program));
+        let mut paths = text
+            .split_whitespace()
+            .filter_map(|word| Some(Path::new(word.rsplit('=').next()?.trim_start_matches("-D"))));
+        (is_server && !text.contains("Type=oneshot") && paths.any(|path| files::is_same(path, data)))
+            .then(|| Unit(name.to_owned()))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_server_keeps_its_own_options_only() {
+        let text = format!(
+            r#"/bin/postgres "-D" "east" "-k" "" "-c" "a=$(b) c" "{TEMPORARY}" "--primary_conninfo=""#
+        );
+        assert_eq!(parse_options(&text), ["-k", "", "-c", "a=$(b) c"]);
+        assert!(parse_options("/bin/postgres\n").is_empty());
+    }
+
+    #[test]
+    fn the_unit_is_the_one_that_runs_this_directory() {
+        let units = "Type=oneshot\nEnvironment=PGDATA=/srv/a\nId=postgresql-backup.service\n\n\
+            Type=simple\nExecStart={ path=/bin/exporter ; argv[]=/bin/exporter /srv/a }\nId=exporter.service\n\n\
+            Type=notify\nEnvironment=PGDATA=/srv/a/\nId=postgresql-18.service\n\n\
+            Type=notify\nExecStart={ path=/bin/postgres ; argv[]=/bin/postgres -D/srv/ab }\nId=shop.service";
+        let find = |data| find_unit(units, Path::new(data)).map(|unit| unit.0).unwrap_or_default();
+        assert_eq!(["/srv/a", "/srv/ab", "/srv/c"].map(find), ["postgresql-18.service", "shop.service", ""]);
+    }
+}

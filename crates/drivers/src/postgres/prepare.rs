@@ -1,0 +1,71 @@
+//! The verb `prepare`, on both sides of a planned move, and for `baton ready` and drills.
+
+use std::time::Duration;
+
+use anyhow::Result;
+use baton_plan::finding::{Finding, FindingKind};
+
+use super::examine::{self, is_disk_full};
+use super::session::Session;
+use super::side::Side;
+use crate::exit::{refusal, refuse};
+use crate::runtime::holds_within;
+
+const PATIENCE: Duration = Duration::from_secs(10);
+
+pub(super) fn prepare(side: &Side) -> Result<()> {
+    let is_goal = side.address()? != side.primary()?;
+    // The findings that the leader has may be a minute old.
+    let findings = examine::find(side).map_err(|error| refusal(format!("{error:#}")))?;
+    // `baton ready` and drills ask about a failover, which a volatile finding does not hold up.
+    let counts = |kind: FindingKind| {
+        if side.is_planned() { kind.refuses_move(is_goal) } else { kind != FindingKind::Volatile }
+    };
+    let refuses = |one: &&Finding| counts(one.kind) && !one.is_accepted(|name| side.value(name));
+    let (refusing, others): (Vec<_>, Vec<_>) = findings.iter().partition(refuses);
+    for finding in others {
+        println!("goes on despite this: {}", finding.text);
+    }
+    if !refusing.is_empty() {
+        refuse!("{}", Vec::from_iter(refusing.into_iter().map(Finding::advice)).join(". Also, "));
+    }
+    if side.is_planned() && !is_goal { catch_up(side) } else { Ok(()) }
+}
+
+/// Makes the stop of the primary short.
+fn catch_up(side: &Side) -> Result<()> {
+    if is_disk_full(side)? {
+        refuse!(
+            "the disk of {side} is full, so a checkpoint could crash the server; make room, or move with --mode ungraceful"
+        );
+    }
+    let (primary, standby) = (Session::local(side)??, Session::open(side, &side.standby()?)?);
+    let reaches = |function: &str| {
+        let position = primary.flushed()?;
+        holds_within(PATIENCE, || {
+            standby.get(&format!("coalesce({function}() - '0/0' >= {position}, false)"))
+        })
+    };
+    // A checkpoint may remove log that the standby has not received.
+    if !reaches("pg_last_wal_receive_lsn")? {
+        refuse!("the standby is more than ten seconds behind; try again when it has caught up");
+    }
+    primary.run_while("CHECKPOINT", |_| Ok(()))?;
+    if !reaches("pg_last_wal_replay_lsn")? {
+        refuse!(
+            "the standby's replay is more than ten seconds behind; end the queries that block it, or wait until it has caught up"
+        );
+    }
+    // The stop would wait for a subscriber that reads nothing.
+    let stalled = format!(
+        "pg_replication_slots JOIN pg_stat_replication ON pid = active_pid WHERE slot_type = 'logical' AND coalesce(write_lsn - '0/0', 0) < {}",
+        primary.flushed()?
+    );
+    if !holds_within(PATIENCE, || primary.get(&format!("SELECT count(*) = 0 FROM {stalled}")))? {
+        println!(
+            "disconnected: {}",
+            primary.run(&format!("SELECT slot_name, pg_terminate_backend(pid) FROM {stalled}"))?.join(", ")
+        );
+    }
+    Ok(())
+}

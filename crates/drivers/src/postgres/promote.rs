@@ -1,0 +1,125 @@
+//! The verb `promote`.
+
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+use rustix::process::Signal;
+
+use super::config::AutoConf;
+use super::control::{Control, State, low_limit};
+use super::launcher::{Launcher, SKIP_ARCHIVE};
+use super::session::{Session, Settings};
+use super::side::{STANDBY_SIGNAL, Side};
+use super::slots::{self, AWAITED_SLOTS, copy_name};
+use super::synchronous::STANDBY_NAMES;
+use crate::exit::{refusal, refuse};
+use crate::host::process::Process;
+use crate::host::{files, program};
+use crate::progress::Progress;
+use crate::runtime::{catch_termination, is_ended, wait_until};
+
+const PROMOTING: &str = "promoting the server";
+/// The archive may have been lost together with the primary. The announced loss counts on nothing from there.
+const ARCHIVE_PATIENCE: Duration = Duration::from_secs(10);
+const END_BLOCKING_QUERIES: &str = "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity
+    WHERE backend_type = 'client backend' AND xact_start < now() - interval '1s' AND pg_is_in_recovery() AND EXISTS (SELECT FROM pg_stat_activity
+      WHERE backend_type = 'startup' AND (wait_event_type IN ('Lock', 'BufferPin') OR wait_event LIKE 'RecoveryConflict%'))";
+
+pub(super) fn promote(side: &Side) -> Result<()> {
+    if side.server()?.is_none() {
+        refuse!("no server runs in {side}");
+    }
+    let mut progress = Progress::begin(PROMOTING, None);
+    catch_termination()?;
+    let promoted = prepare_and_promote(side, &mut progress);
+    if promoted.is_err() && is_ended() {
+        // Baton turns to another copy, so this one must not become a primary later.
+        side.kill()?;
+        files::unlink(&side.file("promote"))?;
+    }
+    promoted
+}
+
+fn prepare_and_promote(side: &Side, progress: &mut Progress) -> Result<()> {
+    // A server without a free connection is promoted all the same.
+    let session = Session::local(side)?.inspect_err(|error| eprintln!("warning: {error}")).ok();
+    if let Some(session) = &session {
+        let settings = session.settings()?;
+        if let Some(why) = low_limit(&settings, &Control::read(side)?.limits)? {
+            return Err(refusal(why));
+        }
+        for error in [keep_log(side, session), stop_waiting(side, session, &settings)]
+            .into_iter()
+            .filter_map(Result::err)
+        {
+            eprintln!("warning: {error:#}");
+        }
+    }
+    if !await_promotion(side, session.as_ref(), progress)? {
+        eprintln!("warning: restore_command does not end, so the server restarts without it");
+        let launcher = Launcher::find(side)?;
+        launcher.shut_down(Duration::ZERO)?;
+        AutoConf::edit(side, |file| file.append(SKIP_ARCHIVE.0, SKIP_ARCHIVE.1))?;
+        let promoted = launcher
+            .start(None, || Ok(()))
+            .and_then(|()| await_promotion(side, None, &mut Progress::begin(PROMOTING, None)));
+        launcher.remove_temporary_settings();
+        side.signal(Signal::HUP)?;
+        anyhow::ensure!(
+            promoted?,
+            "a command of the server does not end; remove restore_command from its command line"
+        );
+    }
+    Ok(())
+}
+
+/// No copy follows this server yet, and the promotion makes a checkpoint.
+fn keep_log(side: &Side, session: &Session) -> Result<()> {
+    let mut others = side
+        .values
+        .list("sides")
+        .into_iter()
+        .filter(|region| side.names_copies() && *region != side.value("region"));
+    others.try_for_each(|region| slots::provide(session, &copy_name(region)))
+}
+
+/// Clients and subscribers would wait for a copy that may never return.
+fn stop_waiting(side: &Side, session: &Session, settings: &Settings) -> Result<()> {
+    let mut names = [STANDBY_NAMES, AWAITED_SLOTS]
+        .into_iter()
+        .filter(|name| side.has("commit-alone") && !settings.get(name).is_empty());
+    names.try_for_each(|name| session.replace_setting(name, "", settings.get(name)))
+}
+
+/// False if the server hangs in its `restore_command`, and is still a standby.
+fn await_promotion(side: &Side, session: Option<&Session>, progress: &mut Progress) -> Result<bool> {
+    program::read(side.program("pg_ctl").args(["promote", "-W", "-D"]).arg(&side.data))?;
+    let (mut looked, mut hangs) = (Instant::now(), false);
+    wait_until(|| {
+        let is_standby = side.file(STANDBY_SIGNAL).exists();
+        if !is_standby && Control::read(side).is_ok_and(|control| control.state == State::InProduction) {
+            return Ok(true);
+        } else if side.server()?.is_none() {
+            return Err(Launcher::find(side)?.failure("the server has stopped during its promotion"));
+        } else if looked.elapsed() < Duration::from_secs(1) {
+            return Ok(false);
+        }
+        looked = Instant::now();
+        let startup = side.process(&["startup"]);
+        let has_command = startup.is_some_and(|startup| !startup.children().is_empty());
+        let text = match (has_command, is_standby) {
+            (true, true) => "the server waits for its restore_command",
+            (true, false) => "the server waits for its recovery_end_command",
+            (false, _) => PROMOTING,
+        };
+        // After the replay, the server recycles its old log, and may need a checkpoint.
+        let checkpointer = side.process(&["checkpointer"]).filter(|_| !is_standby);
+        progress.report(startup.into_iter().chain(checkpointer).map(Process::work).sum(), text);
+        if let Some(Ok(count @ 1..)) = session.map(|session| session.get::<u64>(END_BLOCKING_QUERIES)) {
+            println!("ended {count} transactions that held up the replay");
+        }
+        hangs = has_command && is_standby && progress.still_for() >= ARCHIVE_PATIENCE;
+        Ok(hangs)
+    })?;
+    Ok(!hangs)
+}

@@ -1,0 +1,257 @@
+//! The values of a side, and the places of its data and programs.
+
+use std::fmt;
+use std::fs;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::{Context, Result};
+
+use super::config::Config;
+use crate::call::Values;
+use crate::exit::refuse;
+use crate::host::{files, owner, program};
+
+/// Those of `postgres.yaml` that are neither empty nor false. Registered services rely on them, so they never change.
+const DEFAULTS: [(&str, &str); 8] = [
+    ("port", "5432"),
+    ("user", "postgres"),
+    ("database", "postgres"),
+    ("owner", "postgres"),
+    ("scratch", "/var/tmp"),
+    ("commit-alone", "true"),
+    ("keep-log", "1GB"),
+    ("delete", "afterwards"),
+];
+pub(super) const DEBIAN_CONFIGS: &str = "/etc/postgresql/*/*/postgresql.conf";
+const PGDG_DIRECTORIES: [&str; 2] = ["/var/lib/pgsql/*/data", "/var/lib/pgsql/data"];
+pub(super) const STANDBY_SIGNAL: &str = "standby.signal";
+
+pub(super) struct Side {
+    pub(super) values: Values,
+    pub(super) data: PathBuf,
+    pub(super) bin: PathBuf,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Address {
+    pub(super) host: String,
+    pub(super) port: u16,
+}
+
+impl fmt::Display for Address {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}:{}", self.host, self.port)
+    }
+}
+
+/// It stands for its data directory in messages.
+impl fmt::Display for Side {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.data.display().fmt(f)
+    }
+}
+
+impl Side {
+    /// Becomes the owner of the server, and finds its places.
+    pub(super) fn enter(values: Values) -> Result<Side> {
+        let mut side = Side {
+            data: values.get("data").trim_end_matches('/').into(),
+            bin: values.get("bin").into(),
+            values,
+        };
+        owner::assume(side.value("owner"))?;
+        if side.value("data").is_empty() {
+            side.data = find_data(side.value("port"))?;
+        }
+        if fs::read_dir(&side.data).is_err_and(|error| error.kind() == ErrorKind::PermissionDenied) {
+            refuse!(
+                "the user {} cannot read {side}; run the agent as root, with the server's user as the value owner",
+                owner::account().0
+            );
+        }
+        if side.value("bin").is_empty() {
+            side.bin = find_programs(&side.data)?;
+        }
+        require_plain(&side.data)?;
+        require_plain(&side.bin)?;
+        Ok(side)
+    }
+
+    pub(super) fn value(&self, name: &str) -> &str {
+        match self.values.get(name) {
+            "" => DEFAULTS.iter().find(|(own, _)| *own == name).map_or("", |(_, default)| default),
+            value => value,
+        }
+    }
+
+    pub(super) fn has(&self, flag: &str) -> bool {
+        self.value(flag) == "true"
+    }
+
+    pub(super) fn is_planned(&self) -> bool {
+        self.values.variable("BATON_MODE") == "graceful" && self.values.variable("BATON_DRILL") != "true"
+    }
+
+    pub(super) fn address(&self) -> Result<Address> {
+        self.address_in("host", "port")
+    }
+
+    pub(super) fn primary(&self) -> Result<Address> {
+        self.address_in("primary-host", "primary-port")
+    }
+
+    /// The other side of a move.
+    pub(super) fn standby(&self) -> Result<Address> {
+        self.address_in("standby-host", "standby-port")
+    }
+
+    fn address_in(&self, host: &str, port: &str) -> Result<Address> {
+        let port = self.value(port).parse().with_context(|| format!("the value {port} is no port"))?;
+        Ok(Address { host: self.value(host).to_owned(), port })
+    }
+
+    /// Among three or more sides, each copy connects under the name of its region, and with a slot of that name.
+    pub(super) fn names_copies(&self) -> bool {
+        self.values.list("sides").len() > 2
+    }
+
+    pub(super) fn file(&self, name: &str) -> PathBuf {
+        self.data.join(name)
+    }
+
+    pub(super) fn program(&self, name: &str) -> Command {
+        program::command(self.bin.join(name))
+    }
+
+    pub(super) fn has_database(&self) -> bool {
+        self.file("PG_VERSION").is_file()
+    }
+
+    pub(super) fn require_database(&self) -> Result<()> {
+        if !self.has_database() {
+            refuse!("{self} is no data directory; correct the value data");
+        }
+        Ok(())
+    }
+
+    /// The places for a directory of Baton's: beside the data, or else in `scratch`. pg_rewind would remove one inside.
+    pub(super) fn places_beside(&self, suffix: &str) -> [PathBuf; 2] {
+        let beside = format!("{self}.{suffix}");
+        [
+            beside.clone().into(),
+            Path::new(self.value("scratch")).join(format!("baton{}", beside.replace('/', "-"))),
+        ]
+    }
+
+    /// The marker of a rebuild that has not finished. While it exists, the side has no data that counts.
+    pub(super) fn rebuild_marker(&self) -> Option<PathBuf> {
+        self.places_beside("baton-rebuild").into_iter().find(|place| owner::owns(place))
+    }
+}
+
+/// pg_ctl passes paths to a shell.
+pub(super) fn require_plain(path: &Path) -> Result<()> {
+    if path.to_string_lossy().contains(|sign: char| "\"'`$\\".contains(sign) || sign.is_control()) {
+        refuse!("{} has a character that is special to pg_ctl", path.display());
+    }
+    Ok(())
+}
+
+fn find_data(port: &str) -> Result<PathBuf> {
+    let of_pgdg = Vec::from_iter(PGDG_DIRECTORIES.into_iter().flat_map(files::matching));
+    let configs =
+        files::matching(DEBIAN_CONFIGS).chain(of_pgdg.iter().map(|data| data.join("postgresql.conf")));
+    // The other servers of the host may belong to other users.
+    let configs = configs.filter(|file| file.exists()).filter_map(|file| Config::read(&file).ok());
+    let found = Vec::from_iter(configs.filter(|config| config.get("port").unwrap_or("5432") == port));
+    match (&found[..], &of_pgdg[..]) {
+        ([only], _) => Ok(only.data.clone()),
+        // PGDG's packages keep the settings in the data directory, which has none before its first copy.
+        ([], [only]) if !only.join("postgresql.conf").exists() => Ok(only.clone()),
+        ([], _) => refuse!("no package has a server on the port {port}; give the side `with: {{data: …}}`"),
+        _ => refuse!("several servers are set up for the port {port}; give the side `with: {{data: …}}`"),
+    }
+}
+
+fn find_programs(data: &Path) -> Result<PathBuf> {
+    let in_path = ["/var/lib/postgresql", "/var/lib/pgsql"]
+        .iter()
+        .find_map(|base| data.strip_prefix(base).ok()?.iter().next()?.to_str());
+    let stored = files::read(&data.join("PG_VERSION"))?;
+    let major = stored.as_deref().or(in_path).and_then(|text| text.trim().parse::<u32>().ok());
+    let major = major.map_or("*".to_owned(), |major| major.to_string());
+    let places = [
+        format!("/usr/lib/postgresql/{major}/bin"),
+        format!("/usr/pgsql-{major}/bin"),
+        "/usr/local/pgsql/bin".into(),
+        "/usr/bin".into(),
+    ];
+    match places
+        .iter()
+        .find_map(|place| files::matching(place).filter(|bin| bin.join("pg_ctl").exists()).last())
+    {
+        Some(bin) => Ok(bin),
+        None => {
+            refuse!("no package has the programs of PostgreSQL {major}; give the service `with: {{bin: …}}`")
+        }
+    }
+}
+
+#[cfg(test)]
+impl Side {
+    /// The side in west of a pair, with further values.
+    pub(super) fn with(data: &Path, more: &[(&str, &str)]) -> Side {
+        let usual = [
+            ("region", "west"),
+            ("sides", "east,west"),
+            ("host", "10.0.2.7"),
+            ("primary-host", "10.0.1.7"),
+            ("primary-port", "5432"),
+        ];
+        let values = usual.iter().chain(more).map(|(name, value)| {
+            (format!("BATON_PARAM_{}", name.to_uppercase().replace('-', "_")), value.to_string())
+        });
+        Side { values: Values(values.collect()), data: data.into(), bin: PathBuf::new() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::{PermissionsExt, symlink};
+
+    use super::*;
+
+    #[test]
+    fn the_defaults_are_those_of_the_file_format() {
+        let sides = "[{region: east, agent: e1, host: 10.0.1.7}, {region: west, agent: w1, host: 10.0.2.7}]";
+        let source = format!(
+            "{{apiVersion: baton/v1, kind: Service, metadata: {{name: shop}}, spec: {{uses: postgres, sides: {sides}}}}}"
+        );
+        let Ok(baton_plan::Automation::Service(service)) =
+            baton_plan::check_automation(&source, baton_plan::builtin())
+        else {
+            panic!("no service")
+        };
+        let side = Side::with(Path::new("/"), &[]);
+        for (name, value) in
+            service.managed.unwrap().sides[1].values.iter().filter(|(name, _)| *name != "client-user")
+        {
+            assert_eq!(side.value(name), value.replace("false", ""), "{name}");
+        }
+    }
+
+    #[test]
+    fn a_marker_that_another_user_could_have_made_does_not_count() {
+        let folder = tempfile::tempdir().unwrap();
+        let side = Side::with(&folder.path().join("data"), &[("scratch", folder.path().to_str().unwrap())]);
+        let [beside, in_scratch] = side.places_beside("baton-rebuild");
+        symlink(folder.path(), beside).unwrap();
+        fs::create_dir(&in_scratch).unwrap();
+        for (mode, counts) in [(0o777, false), (0o700, true)] {
+            fs::set_permissions(&in_scratch, fs::Permissions::from_mode(mode)).unwrap();
+            assert_eq!(side.rebuild_marker().is_some(), counts);
+        }
+    }
+}

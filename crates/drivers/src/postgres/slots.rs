@@ -1,0 +1,92 @@
+//! The replication slots that Baton creates, and the limit on the log that they hold.
+
+use anyhow::Result;
+use serde::Deserialize;
+
+use super::session::{Session, literal};
+use super::side::Side;
+use crate::host::files;
+
+pub(super) const PREFIX: &str = "baton_";
+/// The primary sends its subscribers nothing until the slots in this setting have the data.
+pub(super) const AWAITED_SLOTS: &str = "synchronized_standby_slots";
+/// The server keeps this much log without any slot.
+const HARMLESS_BYTES: u64 = 64 << 20;
+
+#[derive(Debug, Clone, Default, Deserialize)]
+pub(super) struct Slot {
+    pub(super) name: String,
+    pub(super) is_logical: bool,
+    pub(super) is_temporary: bool,
+    pub(super) reader: Option<i32>,
+    held_bytes: u64,
+    pub(super) is_valid: bool,
+    pub(super) fails_over: bool,
+}
+
+/// The name of a region's copy, and of its slot.
+pub(super) fn copy_name(region: &str) -> String {
+    format!("{PREFIX}{}", region.replace('-', "_"))
+}
+
+pub(super) fn list(session: &Session) -> Result<Vec<Slot>> {
+    session.rows(include_str!("sql/slots.sql"))
+}
+
+/// Creates a physical slot, or replaces one that has lost its log.
+pub(super) fn provide(session: &Session, name: &str) -> Result<()> {
+    match list(session)?.iter().find(|slot| slot.name == name) {
+        Some(slot) if slot.is_valid || slot.is_logical || slot.reader.is_some() => return Ok(()),
+        Some(_) => drop_unused(session, name)?,
+        None => {}
+    }
+    session.run(&format!("SELECT pg_create_physical_replication_slot({}, true)", literal(name))).map(drop)
+}
+
+pub(super) fn drop_unused(session: &Session, name: &str) -> Result<()> {
+    session.run(&format!("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = {} AND NOT active", literal(name))).map(drop)
+}
+
+impl Slot {
+    /// A slot of Baton's never holds more than the disk has left. One of a side that is away has a lower limit.
+    fn must_go(&self, regions: &[&str], keep_bytes: u64, free_bytes: u64) -> bool {
+        let has_side = regions.iter().any(|region| copy_name(region) == self.name);
+        let is_abandoned = self.reader.is_none() && (!has_side || self.held_bytes > keep_bytes);
+        let fills_disk = self.held_bytes > free_bytes.max(HARMLESS_BYTES);
+        self.name.starts_with(PREFIX) && !self.is_logical && (is_abandoned || fills_disk)
+    }
+}
+
+/// Drops the slots of Baton's that hold too much log.
+pub(super) fn limit(side: &Side, session: &Session) -> Result<()> {
+    let keep_bytes = session.get(&format!("pg_size_bytes({})", literal(side.value("keep-log"))))?;
+    let (regions, free_bytes) = (side.values.list("sides"), files::free_bytes(&side.file("pg_wal"))?);
+    for slot in list(session)?.iter().filter(|slot| slot.must_go(&regions, keep_bytes, free_bytes)) {
+        if let Some(reader) = slot.reader {
+            session.run(&format!("SELECT pg_terminate_backend({reader}), pg_sleep(0.1)"))?;
+        }
+        drop_unused(session, &slot.name)?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_slot_in_use_is_limited_only_by_the_disk() {
+        for (name, reader, held_gib, expected) in [
+            ("baton_east_a", None, 1, false),
+            ("baton_east_a", None, 2, true),
+            ("baton_gone", None, 0, true),
+            ("baton_copy_17", Some(17), 9, false),
+            ("baton_copy_17", Some(17), 11, true),
+            ("barman", None, 11, false),
+        ] {
+            let slot = Slot { name: name.into(), reader, held_bytes: held_gib << 30, ..Slot::default() };
+            assert_eq!(slot.must_go(&["east-a"], 1 << 30, 10 << 30), expected, "{slot:?}");
+            assert!(!Slot { is_logical: true, ..slot }.must_go(&[], 0, 0));
+        }
+    }
+}

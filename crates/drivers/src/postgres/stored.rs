@@ -1,0 +1,48 @@
+//! Where a server stands, by its files.
+
+use anyhow::Result;
+
+use super::control::Control;
+use super::history::History;
+use super::side::Side;
+use super::wal::Log;
+
+pub(super) struct Stored {
+    pub(super) control: Control,
+    pub(super) log: Log,
+    /// `None` if its log is missing or damaged.
+    pub(super) end: Option<u64>,
+}
+
+impl Stored {
+    pub(super) fn read(side: &Side) -> Result<Stored> {
+        Stored::with(side, Control::read(side)?)
+    }
+
+    pub(super) fn with(side: &Side, control: Control) -> Result<Stored> {
+        let log = find_log(side, control.timeline, control.segment_bytes, control.page_bytes)?;
+        let end = log.end_after(control.checkpoint)?.filter(|end| *end > control.checkpoint);
+        Ok(Stored { control, log, end })
+    }
+}
+
+/// The log of a server that has reached at least this timeline. A later one counts only if the server has log of it.
+pub(super) fn find_log(side: &Side, timeline: u32, segment_bytes: u64, page_bytes: u64) -> Result<Log> {
+    let log = |timeline: u32| {
+        anyhow::Ok(Log {
+            directory: side.file("pg_wal"),
+            history: History::read(side, timeline)?,
+            segment_bytes,
+            page_bytes,
+        })
+    };
+    let mut own = log(timeline)?;
+    for later in History::known_timelines(side)?.into_iter().filter(|later| *later > timeline) {
+        let later = log(later)?;
+        let has_begun = later.has_segment(later.history.beginning())?;
+        if later.history.continues(&own.history) && has_begun {
+            own = later;
+        }
+    }
+    Ok(own)
+}

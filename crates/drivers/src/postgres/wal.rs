@@ -1,0 +1,217 @@
+//! Reads the log of a server. Each record has a checksum, so a misread byte ends the log and is never believed.
+
+use std::fs::File;
+use std::io::ErrorKind;
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
+
+use super::history::History;
+use crate::host::files;
+
+const PAGE_HEADER: u64 = 24;
+const FIRST_PAGE_HEADER: u64 = 40;
+const CONTINUES_RECORD: u16 = 1;
+const RECORD_HEADER: usize = 24;
+const CHECKSUM_AT: usize = 20;
+const ALIGNMENT: u64 = 8;
+/// Kinds of records: a resource manager, and its operation.
+const SWITCH: (u8, u8) = (0, 0x40);
+const COMMITS: [(u8, u8); 2] = [(1, 0x00), (1, 0x30)];
+const HEAP: u8 = 10;
+const HAS_FLAGS: u8 = 0x80;
+const HAS_INVALIDATIONS: u32 = 1 << 3;
+/// PostgreSQL counts from the year 2000.
+const EPOCH_MS: i64 = 946_684_800_000;
+
+pub(super) struct Log {
+    pub(super) directory: PathBuf,
+    pub(super) history: History,
+    pub(super) segment_bytes: u64,
+    pub(super) page_bytes: u64,
+}
+
+pub(super) struct Record {
+    /// Where the next one may begin.
+    pub(super) end: u64,
+    bytes: Vec<u8>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Commit {
+    pub(super) unix_ms: i64,
+    pub(super) changes_catalogue: bool,
+}
+
+fn array<const N: usize>(bytes: &[u8], at: usize) -> Option<[u8; N]> {
+    bytes.get(at..)?.first_chunk().copied()
+}
+
+fn word(bytes: &[u8], at: usize) -> Option<u32> {
+    array(bytes, at).map(u32::from_ne_bytes)
+}
+
+/// The position at which a file of the log begins, by its name.
+pub(super) fn segment_start(name: &str, segment_bytes: u64) -> Option<u64> {
+    let part = |at: usize| u64::from_str_radix(name.get(at..at + 8)?, 16).ok();
+    part(0).filter(|_| name.len() == 24)?;
+    (part(8)? << 32).checked_add(part(16)? * segment_bytes)
+}
+
+impl Log {
+    pub(super) fn segment_of(&self, position: u64) -> u64 {
+        position - position % self.segment_bytes
+    }
+
+    /// A new timeline begins with a copy of the whole segment.
+    fn path(&self, position: u64) -> PathBuf {
+        let timeline = self.history.timeline_at(self.segment_of(position) + self.segment_bytes - 1);
+        self.directory.join(format!(
+            "{timeline:08X}{:08X}{:08X}",
+            position >> 32,
+            position % (1 << 32) / self.segment_bytes
+        ))
+    }
+
+    /// A recycled file has other addresses in its pages than in its name.
+    fn page_in(&self, path: &Path, address: u64) -> Result<Option<Vec<u8>>> {
+        let Some(file) = files::optional(File::open(path), path)? else { return Ok(None) };
+        let mut page = vec![0; self.page_bytes as usize];
+        match file.read_exact_at(&mut page, address % self.segment_bytes) {
+            Err(error) if error.kind() == ErrorKind::UnexpectedEof => return Ok(None),
+            read => read.with_context(|| format!("cannot read {}", path.display()))?,
+        }
+        Ok((array(&page, 8) == Some(address.to_ne_bytes())).then_some(page))
+    }
+
+    pub(super) fn has_segment(&self, position: u64) -> Result<bool> {
+        Ok(self.page_in(&self.path(position), self.segment_of(position))?.is_some())
+    }
+
+    /// The files of any timeline with log at or after this position.
+    pub(super) fn files_from(&self, position: u64) -> Result<Vec<PathBuf>> {
+        let mut found = Vec::new();
+        for path in files::list(&self.directory)? {
+            if let Some(start) = segment_start(files::name(&path), self.segment_bytes)
+                && start >= self.segment_of(position)
+                && self.page_in(&path, start)?.is_some()
+            {
+                found.push(path);
+            }
+        }
+        Ok(found)
+    }
+
+    /// The end of the last whole record. It reads one page of each segment after a known position, and all of the last one.
+    pub(super) fn end_after(&self, known: u64) -> Result<Option<u64>> {
+        let first = self.segment_of(known);
+        let mut segment = first;
+        while self.has_segment(segment + self.segment_bytes)? {
+            segment += self.segment_bytes;
+        }
+        loop {
+            let end = self.read_from(segment, |_| Ok(()))?;
+            if end.is_some() || segment == first {
+                return Ok(end);
+            }
+            segment -= self.segment_bytes;
+        }
+    }
+
+    /// Visits the records that begin in this segment or later, and returns the end of the last one.
+    pub(super) fn read_from(
+        &self,
+        segment: u64,
+        mut visit: impl FnMut(&Record) -> Result<()>,
+    ) -> Result<Option<u64>> {
+        let (mut address, mut end, mut bytes) = (segment, None, Vec::new());
+        'pages: while let Some(page) = self.page_in(&self.path(address), address)? {
+            let mut at =
+                if address.is_multiple_of(self.segment_bytes) { FIRST_PAGE_HEADER } else { PAGE_HEADER }
+                    as usize;
+            if array(&page, 2).is_none_or(|flags| u16::from_ne_bytes(flags) & CONTINUES_RECORD == 0) {
+                // After a crash, the server overwrites the rest of an incomplete record.
+                bytes.clear();
+            } else if bytes.is_empty() {
+                at += (word(&page, 16).unwrap_or(0) as usize).next_multiple_of(ALIGNMENT as usize);
+            }
+            while at < page.len() {
+                let length = word(&bytes, 0).or(word(&page, at)).unwrap_or(0) as usize;
+                if length < RECORD_HEADER {
+                    break 'pages;
+                }
+                let taken = (length - bytes.len()).min(page.len() - at);
+                bytes.extend(&page[at..at + taken]);
+                at += taken.next_multiple_of(ALIGNMENT as usize);
+                if bytes.len() < length {
+                    break;
+                }
+                let record = Record { end: address + at as u64, bytes: std::mem::take(&mut bytes) };
+                if !record.is_whole() {
+                    break 'pages;
+                }
+                visit(&record)?;
+                if record.kind(0xF0) == SWITCH {
+                    address = record.end.next_multiple_of(self.segment_bytes);
+                    end = Some(address);
+                    continue 'pages;
+                }
+                end = Some(record.end);
+            }
+            address += self.page_bytes;
+        }
+        Ok(end)
+    }
+}
+
+impl Record {
+    fn is_whole(&self) -> bool {
+        let sum =
+            crc32c::crc32c_append(crc32c::crc32c(&self.bytes[RECORD_HEADER..]), &self.bytes[..CHECKSUM_AT]);
+        word(&self.bytes, CHECKSUM_AT) == Some(sum)
+    }
+
+    fn kind(&self, operation_bits: u8) -> (u8, u8) {
+        (self.bytes[17], self.bytes[16] & operation_bits)
+    }
+
+    pub(super) fn transaction(&self) -> u32 {
+        word(&self.bytes, 4).unwrap_or(0)
+    }
+
+    pub(super) fn commit(&self) -> Result<Option<Commit>> {
+        if !COMMITS.contains(&self.kind(0x70)) {
+            return Ok(None);
+        }
+        let commit = self.main_data().and_then(|data| {
+            let flags = if self.bytes[16] & HAS_FLAGS == 0 { 0 } else { word(data, 8)? };
+            Some(Commit {
+                unix_ms: i64::from_ne_bytes(array(data, 0)?) / 1000 + EPOCH_MS,
+                changes_catalogue: flags & HAS_INVALIDATIONS != 0,
+            })
+        });
+        commit.map(Some).context("the log has a commit of an unknown form")
+    }
+
+    /// The data of a record that changes no block. Its origin and its outer transaction may precede the length.
+    fn main_data(&self) -> Option<&[u8]> {
+        let mut rest = &self.bytes[RECORD_HEADER..];
+        loop {
+            match rest {
+                [255, _, data @ ..] | [254, _, _, _, _, data @ ..] => return Some(data),
+                [253, _, _, more @ ..] | [252, _, _, _, _, more @ ..] => rest = more,
+                _ => return None,
+            }
+        }
+    }
+
+    /// Whether it changes a row in this file of this database. The header of its first block names them after an optional image's.
+    pub(super) fn changes_table(&self, (database, file): (u32, u32)) -> bool {
+        let names_it = |at: usize| {
+            word(&self.bytes, RECORD_HEADER + at) == Some(database)
+                && word(&self.bytes, RECORD_HEADER + at + 4) == Some(file)
+        };
+        self.kind(0).0 == HEAP && [8, 13, 15].into_iter().any(names_it)
+    }
+}

@@ -1,0 +1,190 @@
+//! Asks the sides of managed services for their `status`, their findings and their progress, and records the answers.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use baton_api::{ReadOutput, from_agent, to_agent};
+use baton_engine::effect::{Purpose, Query, QueryAnswer};
+use baton_engine::managed::{ProgressReport, Status};
+use baton_engine::services::ManagedService;
+use baton_engine::{Command, Stamp, State};
+use baton_plan::finding::{self, Finding, FindingKind};
+use baton_plan::params::ParamScope;
+use baton_plan::plan::Probe;
+use tokio::time::{sleep, timeout};
+
+use crate::leader::clients::login_query;
+use crate::leader::questions::Lane;
+use crate::leader::term::LeaderTerm;
+
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
+const OUTPUT_TIMEOUT: Duration = Duration::from_secs(5);
+const MAX_OUTPUT_BYTES: u32 = 256 << 10;
+
+/// The agent is part of it, so that a question to a dead agent does not hold up the one to its replacement.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct SideQuestion {
+    service: String,
+    region: String,
+    agent: String,
+    topic: Topic,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Topic {
+    Status,
+    Findings,
+    /// Of the attempt with this token.
+    Progress(u64),
+}
+
+pub(super) fn due_questions(state: &State, name: &str, now: Stamp) -> Vec<SideQuestion> {
+    let Some(service) = state.managed(name, now) else { return Vec::new() };
+    let mut due = Vec::from_iter(
+        baton_pilot::due_sides(state, name, now).into_iter().map(|region| (region, Topic::Status)),
+    );
+    due.extend(
+        baton_pilot::due_examinations(state, name, now).into_iter().map(|region| (region, Topic::Findings)),
+    );
+    for (region, side) in service.record.sides.iter().filter(|_| state.rules().records_progress()) {
+        let attempts = side.attempts.iter().filter(|(_, verb)| verb.changes_server());
+        due.extend(attempts.map(|(token, _)| (region.as_str(), Topic::Progress(*token))));
+    }
+    let questions = due.into_iter().filter_map(|(region, topic)| {
+        let agent = service.asked_agent(region)?.join.instance.agent.clone();
+        Some(SideQuestion { service: name.to_owned(), region: region.to_owned(), agent, topic })
+    });
+    questions.collect()
+}
+
+impl SideQuestion {
+    /// `None` if the agent has not answered. The pilot notices that by the age of the last answer.
+    pub(super) async fn ask(&self, term: &LeaderTerm) -> Option<()> {
+        let command = match self.topic {
+            Topic::Status => self.status(term).await?,
+            Topic::Findings => self.findings(term).await?,
+            Topic::Progress(token) => return self.follow_progress(term, token).await,
+        };
+        term.proposer.propose(command).await.ok().map(drop)
+    }
+
+    fn read<T>(&self, term: &LeaderTerm, read: impl FnOnce(&ManagedService<'_>) -> Option<T>) -> Option<T> {
+        let now = term.clock.now();
+        term.cluster.read(|state| read(&state.managed(&self.service, now)?))
+    }
+
+    fn query(&self, service: &ManagedService<'_>, verb: &Probe, more: &[(&str, &str)]) -> Option<Query> {
+        let mut params = service.file.values(service.file.side(&self.region)?, service.writer());
+        params.extend(more.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
+        let query = Query::new(&verb.command, Purpose::Perform, verb.timeout_ms, |text| {
+            text.render(&ParamScope(&params))
+        });
+        let agent =
+            service.asked_agent(&self.region).filter(|agent| agent.join.instance.agent == self.agent)?;
+        Some(query.ok()?.with_params(params).with_region(&agent.join.region))
+    }
+
+    async fn status(&self, term: &LeaderTerm) -> Option<Command> {
+        let asked = term.clock.now();
+        let (query, topology) = self.read(term, |service| {
+            Some((self.query(service, &service.file.status, &[])?, service.topology))
+        })?;
+        let answer = outputs(term.questions.query(Lane::Service, &self.agent, &query).await.ok()?);
+        let answer = answer.and_then(|outputs| Status::parse(&outputs, topology));
+        Some(Command::RecordStatus {
+            service: self.service.clone(),
+            region: self.region.clone(),
+            asked,
+            answer,
+        })
+    }
+
+    async fn findings(&self, term: &LeaderTerm) -> Option<Command> {
+        let asked_ms = term.clock.now().time_ms;
+        let query = self.read(term, |service| {
+            let copy =
+                service.likely_successor(|region| !service.follows(region) || !service.takes_clients(region));
+            let value = |name: &str| {
+                copy.and_then(|region| service.file.side(region)).map_or("", |side| side.value(name))
+            };
+            self.query(
+                service,
+                service.file.examine.as_ref()?,
+                &[("standby-host", value("host")), ("standby-port", value("port"))],
+            )
+        })?;
+        let (answer, login) =
+            tokio::join!(term.questions.query(Lane::Measurement, &self.agent, &query), self.try_login(term));
+        let answer = outputs(answer.ok()?).and_then(|outputs| {
+            let missing = || {
+                format!("it has no output `{}`, which must be empty if it has found nothing", finding::OUTPUT)
+            };
+            let mut findings = Finding::parse_all(outputs.get(finding::OUTPUT).ok_or_else(missing)?)?;
+            findings.extend(login);
+            Ok(findings)
+        });
+        self.read(term, |service| service.takes_clients(&self.region).then_some(()))?;
+        Some(Command::RecordFindings {
+            service: self.service.clone(),
+            region: self.region.clone(),
+            asked_ms,
+            answer,
+        })
+    }
+
+    /// The canary goes only to the writer, so nothing else shows whether clients could use a copy.
+    async fn try_login(&self, term: &LeaderTerm) -> Option<Finding> {
+        let (sender, query) =
+            term.cluster.read(|state| login_query(term, state, &self.service, &self.region))?;
+        let answer = term.questions.query(Lane::Measurement, &sender, &query).await.ok()?;
+        let text = format!("{sender} cannot log in as a client: {}", answer.message);
+        (!answer.succeeded).then(|| Finding::new(FindingKind::Unfit, "client-login", &text))
+    }
+
+    /// Reads the output of an attempt until that ends.
+    async fn follow_progress(&self, term: &LeaderTerm, token: u64) -> Option<()> {
+        let (mut offset, mut newest) = (0, None);
+        loop {
+            sleep(PROGRESS_INTERVAL).await;
+            self.read(term, |service| {
+                service.record.sides.get(&self.region)?.attempts.get(&token).map(drop)
+            })?;
+            // A new leader finds hours of old reports.
+            loop {
+                let read = |question| {
+                    to_agent::Message::ReadOutput(ReadOutput {
+                        question,
+                        token,
+                        offset,
+                        most: MAX_OUTPUT_BYTES,
+                    })
+                };
+                let mut asked = term.questions.ask(&BTreeSet::from([self.agent.clone()]), read);
+                let (_, from_agent::Message::Output(output)) =
+                    timeout(OUTPUT_TIMEOUT, asked.answers.recv()).await.ok()??
+                else {
+                    return None;
+                };
+                let texts = output.lines.lines().filter_map(|line| line.splitn(3, ' ').nth(2));
+                (offset, newest) = (output.next, texts.rev().find_map(ProgressReport::parse).or(newest));
+                if output.lines.len() < MAX_OUTPUT_BYTES as usize / 2 {
+                    break;
+                }
+            }
+            if let Some(report) = newest.clone() {
+                term.proposer
+                    .propose(Command::RecordProgress { service: self.service.clone(), token, report })
+                    .await
+                    .ok()?;
+            }
+        }
+    }
+}
+
+fn outputs(answer: QueryAnswer) -> Result<BTreeMap<String, String>, String> {
+    match answer.exit_code {
+        _ if answer.succeeded => Ok(answer.outputs),
+        Some(code) => Err(format!("it exited with code {code}: {}", answer.message)),
+        None => Err(answer.message),
+    }
+}

@@ -1,0 +1,77 @@
+//! When `examine` is asked, and what people learn of its findings.
+
+use std::collections::BTreeSet;
+
+use baton_engine::managed::Examination;
+use baton_engine::{Stamp, State};
+use baton_plan::finding::FindingKind;
+
+use crate::concern::{Concern, PATIENCE_MS, concern};
+use crate::facts::{Facts, MINUTE_MS};
+use crate::problems::show;
+
+/// The sides are examined once none of them has changed for this long.
+const SETTLE_MS: u64 = 2000;
+/// A side with a problem is examined more often, because a person waits for the effect of a repair.
+const RECHECK_MS: u64 = 3000;
+/// Even then, `examine` rests for this many times as long as it has run.
+const REST_FACTOR: u64 = 10;
+
+/// The sides whose `examine` should be asked now. In an outage, the findings from before it count.
+pub fn due_examinations<'a>(state: &'a State, name: &str, now: Stamp) -> Vec<&'a str> {
+    let Some(facts) = Facts::of(state, name, now) else { return Vec::new() };
+    if facts.service.file.examine.is_none() || facts.service.record.pause.is_some() || !facts.is_sound() {
+        return Vec::new();
+    }
+    facts.regions().filter(|region| can_examine(&facts, region) && is_due(&facts, region)).collect()
+}
+
+fn can_examine(facts: &Facts<'_>, region: &str) -> bool {
+    facts.is_running(region) && facts.service.takes_clients(region)
+}
+
+fn is_due(facts: &Facts<'_>, region: &str) -> bool {
+    let (service, Examination { asked_ms, answered_ms, failure, .. }) =
+        (&facts.service, &facts.side(region).examination);
+    if let Some(task) = facts.moving() {
+        return *asked_ms <= task.began_ms && service.objection(region).is_some();
+    }
+    let changed_ms =
+        service.record.sides.values().map(|side| side.changed_ms.max(side.since_ms)).max().unwrap_or(0);
+    let has_problem =
+        failure.is_some() || service.findings(region).any(|one| one.kind != FindingKind::Volatile);
+    let rest_ms = if has_problem { answered_ms.saturating_sub(*asked_ms) * REST_FACTOR } else { MINUTE_MS };
+    let has_news = *asked_ms <= changed_ms && facts.now_ms >= changed_ms + SETTLE_MS;
+    has_news || *asked_ms == 0 || facts.now_ms >= answered_ms + rest_ms.clamp(RECHECK_MS, MINUTE_MS)
+}
+
+/// The findings that make a service `degraded`, and an `examine` that keeps failing.
+pub(crate) fn concerns(facts: &Facts<'_>) -> Vec<Concern> {
+    let (name, mut all) = (facts.service.name, Vec::new());
+    for region in facts.regions().filter(|region| facts.is_running(region)) {
+        let found = facts.service.findings(region).filter_map(|finding| match finding.kind {
+            FindingKind::Volatile => None,
+            FindingKind::Unfit => {
+                Some(format!("{name} in {region} could not take over: {}", finding.advice()))
+            }
+            _ => Some(format!("{name} in {region}: {}", finding.advice())),
+        });
+        let Examination { failure, answered_ms, .. } = &facts.side(region).examination;
+        let lasting = failure.iter().filter(|failure| *answered_ms >= failure.since_ms + PATIENCE_MS);
+        let texts = found
+            .chain(lasting.map(|failure| format!("`examine` of {name} fails in {region}: {}", failure.why)));
+        all.extend(
+            texts
+                .map(|text| Concern { region: Some(region.to_owned()), ..concern(false, text, show(facts)) }),
+        );
+    }
+    all
+}
+
+/// The findings that refuse a planned move, and leave the health as it is.
+pub fn notes(state: &State, name: &str) -> BTreeSet<String> {
+    let Some(service) = state.managed(name, state.stamp) else { return BTreeSet::new() };
+    let findings = service.file.sides.iter().flat_map(|side| service.findings(&side.region));
+    let volatile = findings.filter(|finding| finding.kind == FindingKind::Volatile);
+    volatile.map(|finding| format!("{name}: {}", finding.advice())).collect()
+}

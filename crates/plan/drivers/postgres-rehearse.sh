@@ -1,4 +1,0 @@
-. ./prelude.sh
-. ../drivers/postgres.sh
-set -- "$BATON_PARAM_SCRATCH" "$bin" "$owner" "$host" "$port" "$user" "$tls"
-. ../catalogue/postgres-rehearse.sh
