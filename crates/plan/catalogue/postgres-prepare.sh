@@ -30,11 +30,11 @@ check_standby() {
   names=$(run_sql "$standby" 'SHOW synchronous_standby_names')
   [ "$(standbys_needed "$names")" -le 1 ] ||
     object "commits on the new primary would wait for $names, but only the old one follows it; lower synchronous_standby_names on the standby"
-  [ -z "$names" ] && [ "${BATON_PARAM_SYNCHRONOUS-}" != true ] || [ "$(run_sql "$standby" "SELECT current_setting('allow_alter_system', true)")" != off ] ||
+  [ -z "$names" ] || [ "$(run_sql "$standby" "SELECT current_setting('allow_alter_system', true)")" != off ] ||
     object "commits on the new primary could not go on without a standby, because allow_alter_system is off; turn it on in both servers"
   slots=$(run_sql "$standby" "SELECT current_setting('synchronized_standby_slots', true)")
-  case ${is_named-false}/$slots in true/?* | *,*)
-    object "the subscribers of the new primary would wait for the slots $slots; Baton can provide only one such slot, and only for two sides" ;;
+  case $slots in *,*)
+    object "the subscribers of the new primary would wait for the slots $slots; Baton can provide only one such slot" ;;
   esac
   # A real move goes on: a stop ends the subscriptions, and a refusal would only prolong an outage.
   [ "$mode/$has_keeper" = ready/true ] || return 0
@@ -60,6 +60,12 @@ check_primary() {
   lost=$(run_sql "$primary" "$slots" "$(run_sql "$standby" "$slots")") || object "the primary does not list its slots"
   if [ -n "$lost" ] && [ "$lose_slots" = true ]; then echo "these logical slots will be lost: $lost"
   elif [ -n "$lost" ]; then object "a move would lose the logical slots $lost; drop them, or accept that with the value lose-slots=true"; fi
+  [ "$mode" != ungraceful ] || return 0
+  lost=$(run_sql "$primary" 'SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate' | while IFS= read -r database; do
+    run_sql "$primary $(conninfo_pair dbname "$database")" "SELECT current_database() || '.' || oid::regclass FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r'" || :
+  done | head -n 10 | paste -sd ' ')
+  if [ -n "$lost" ] && [ "$lose_slots" = true ]; then echo "these unlogged tables will be emptied: $lost"
+  elif [ -n "$lost" ]; then object "a move would empty the unlogged tables $lost; make them logged, or accept that with the value lose-slots=true"; fi
 }
 
 # Whether the SQL $2 on the server $1 becomes true within about ten seconds, for the primary's present position.

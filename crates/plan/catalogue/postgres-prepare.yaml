@@ -23,7 +23,7 @@ spec:
     primary-host: {type: string, description: "The name or address of the primary."}
     primary-port: {type: string, default: "5432", description: "Its port."}
     data: {type: string, pattern: "/.+", description: "The data directory on the agent's host."}
-    lose-slots: {type: boolean, default: "false", description: "Whether logical slots that the standby lacks may be lost."}
+    lose-slots: {type: boolean, default: "false", description: "Whether logical slots and unlogged tables that the standby lacks may be lost."}
     has-keeper: {type: boolean, default: "false", description: "Whether the server's unit must check for a keeper before it starts."}
     user: {type: string, default: postgres, description: "A superuser that may connect for replication."}
     password: {type: string, default: "", description: "Where the agent reads its password: `env:NAME` or `file:PATH`."}

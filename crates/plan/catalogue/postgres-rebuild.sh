@@ -10,13 +10,11 @@ beside=$data
 [ -w "$(dirname "$data")" ] || beside=$scratch/baton$(printf %s "$data" | tr / -)
 # While `kept` exists, the data directory may be incomplete.
 kept=$beside.baton-rebuild saved=$beside.baton-log/$BATON_RUN
-to_discard='cancel this run, and start the rebuild yourself' to_delete='start a new run with --param delete=first' has_commits=1
-# The driver of a managed service runs this script too.
-[ -z "${BATON_SERVICE-}" ] || to_discard="run: baton service discard $BATON_SERVICE $BATON_REGION" to_delete='give the service with: {delete: first}' has_commits=77
-own_slot=baton_$(echo "${BATON_REGION-}" | tr - _) is_named=${is_named-false}
+to_discard='cancel this run, and start the rebuild yourself' to_delete='start a new run with --param delete=first'
+own_slot=baton_$(echo "${BATON_REGION-}" | tr - _)
 
 ask() { run_sql "$primary" "$@"; }
-fail() { echo "$1" >&2; exit "${2-1}"; }
+fail() { echo "$1" >&2; exit 1; }
 own_setting() { as sh -c "\"\$0\" -C \"\$1\" -D \"\$2\" $options" "$bin/postgres" "$1" "$data"; }
 require_own() { [ ! -L "$1" ] && as test -O "$1" || fail "$1 is no directory of the user $(as id -un); move it away"; }
 make_directory() {
@@ -34,8 +32,8 @@ compare_histories() {
   fork=$(echo "$forks" | awk -v own="$own_timeline" '$1 == own { print $2 }')
   fork=$(lsn_bytes "${fork:-0/0}") first=''
   if [ "$state" = "shut down" ] && [ "$checkpoint" -lt "$fork" ]; then first=$fork; fi
-  # Two promotions can choose the same timeline, and a primary that has lost data keeps its own.
-  [ "${BATON_DISCARD-}" != all ] && { [ ! -f "$data/$history" ] || [ "$(cat "$data/$history")" = "$forks" ]; } || return 0
+  # Two promotions can choose the same timeline.
+  [ ! -f "$data/$history" ] || [ "$(cat "$data/$history")" = "$forks" ] || return 0
   case $state in *recovery) ;; *) return 0 ;; esac
   # A copy of an earlier primary can follow if it has received nothing that this one lacks.
   [ "$own_timeline" = "$timeline" ] || { end=$(end_of_log); [ -n "$end" ] && [ "$end" -le "$fork" ] && shares_history; } || return 0
@@ -84,6 +82,12 @@ keep_own_files() {
   rm -rf "$kept.new"; make_directory "$kept.new"; require_own "$kept.new"
   for file in "$data"/*.conf "$data"/conf.d "$data"/server.* "$data/postmaster.opts" "$data/pg_replslot" "$data/pg_tblspc"; do
     [ ! -e "$file" ] || as cp -a "$file" "$kept.new"
+  done
+  # A certificate, a key or a script can have any name.
+  for file in "$data"/*; do
+    case ${file##*/} in PG_VERSION | backup_* | tablespace_map* | base | global | log | pg_* | postmaster.* | current_logfiles | promote | core | baton.* | *.signal) continue ;; esac
+    [ -e "$file" ] && [ ! -e "$kept.new/${file##*/}" ] || continue
+    [ ! -f "$file" ] && ! grep -rhsv '^[[:space:]]*#' "$data"/*.conf "$data/conf.d" /etc/postgresql | grep -qF "${file##*/}/" || as cp -a "$file" "$kept.new"
   done
   find "$kept.new" ! -type l -exec sync {} +; mv -T "$kept.new" "$kept"
 }
@@ -227,9 +231,7 @@ configure() {
     echo "no primary_conninfo of the two servers works here, so this one replicates as $user"
     login=$primary${PGPASSWORD:+$(conninfo_pair password "$PGPASSWORD")}
   }
-  # A copy onto an empty disk has the primary's settings.
-  [ -z "${BATON_SERVICE-}" ] || [ "$(own_setting port)" = "$BATON_PORT" ] || set_own port "$BATON_PORT"
-  if [ "$is_named" = true ]; then name=$own_slot; set_own primary_slot_name "$own_slot"; else name=$(choose_name); fi
+  name=$(choose_name)
   set_own primary_conninfo "$login$(conninfo_pair application_name "$name")"
   server_limits "$primary" | while read -r limit value; do
     [ "$(own_setting "$limit")" -ge "$value" ] || { set_own "$limit" "$value"; echo "raised $limit to the primary's $value"; }
@@ -238,7 +240,7 @@ configure() {
   if [ -z "$slot" ] && [ -n "$(ask 'SHOW primary_slot_name')" ]; then slot=$own_slot; set_own primary_slot_name "$slot"; fi
   # The primary sends its subscribers nothing until this slot has the data.
   wanted=$(ask "SELECT name FROM btrim(current_setting('synchronized_standby_slots', true), ' \"') name
-    WHERE name ~ '^\w+\$' AND NOT $is_named AND name NOT IN (SELECT slot_name::text FROM pg_replication_slots WHERE active)")
+    WHERE name ~ '^\w+\$' AND name NOT IN (SELECT slot_name::text FROM pg_replication_slots WHERE active)")
   [ -z "$wanted" ] || { slot=$wanted; set_own primary_slot_name "$slot"; }
   [ -z "$slot" ] || ask "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots slot
       WHERE slot_name = :'a' AND NOT active AND (restart_lsn IS NULL OR to_jsonb(slot) ->> 'invalidation_reason' IS NOT NULL);
@@ -250,9 +252,8 @@ clear_targets() { as sed -i --follow-symlinks '/^recovery_target[a-z_]* *=/d' "$
 follows_already() {
   server_runs && server_processes | grep -q 'walreceiver.*streaming' || return
   name=$(own_name walreceiver) position=$(ask 'SELECT pg_current_wal_flush_lsn()')
-  [ "$is_named" = false ] || [ "$name $(own_setting primary_slot_name) $(conninfo_value "$(own_setting primary_conninfo)" host)" = "$own_slot $own_slot $host" ] || return
   for _ in $(seq 20); do
-    [ "$(ask "SELECT bool_and(replay_lsn >= :'b') AND ($is_named OR $awaited = '' OR EXISTS (SELECT FROM pg_stat_replication WHERE sync_state <> 'async'))
+    [ "$(ask "SELECT bool_and(replay_lsn >= :'b') AND ($awaited = '' OR EXISTS (SELECT FROM pg_stat_replication WHERE sync_state <> 'async'))
       FROM pg_stat_replication WHERE application_name = :'a'" "$name" "$position")" != t ] || return 0
     sleep 0.1
   done
@@ -283,34 +284,23 @@ wait_for_standbys_again() {
   echo "commits wait for $names again"
 }
 
-# The records of the resource manager $1, from the file with the fork on.
-discarded_records() {
+# The commits from the file with the fork on. pg_waldump fails at the end of each log, so only a record shows that it works.
+discarded_commits() {
   log_files | while read -r start name; do
-    [ $((start + segment)) -le "$fork" ] || as env TZ=UTC "$bin/pg_waldump" -r "$1" "$data/pg_wal/$name" 2>/dev/null || :
-  done
+    [ $((start + segment)) -le "$fork" ] || as env TZ=UTC "$bin/pg_waldump" -r Transaction "$data/pg_wal/$name" 2>/dev/null || :
+  done | sed -En '/inval msgs/d; s/.*desc: COMMIT(_PREPARED [0-9]+:)? ([0-9: -]{19}).*/\2/p; t; s/.*COMMIT.*/unknown/p'
 }
+
+can_read_log() { log_files | while read -r _ name; do as "$bin/pg_waldump" -n 1 "$data/pg_wal/$name" 2>/dev/null || :; done | grep -q '^rmgr'; }
 
 # The failover has announced the loss of earlier commits. Later ones came past the fence, as through the Unix socket.
 require_no_late_commits() {
   age=$(ask "SELECT extract(epoch FROM now() - modification)::int FROM pg_stat_file(:'a')" "$(printf 'pg_wal/%08X.history' "$timeline")") ||
     fail "$host:$port does not tell when it was promoted; remove the cause above, or $to_discard"
-  [ -x "$bin/pg_waldump" ] || fail "cannot tell which writes a rebuild would discard; $to_discard" "$has_commits"
+  can_read_log || fail "cannot tell which writes a rebuild would discard; $to_discard"
   # Both times are whole seconds. A commit that changes the catalogue is usually that of an automatic ANALYZE.
-  late=$(discarded_records Transaction | sed -En '/inval msgs/d; s/.* tx: *([0-9]+),.*desc: COMMIT(_PREPARED [0-9]+:)? ([0-9: -]{19}).*/\3,\1/p' |
-    awk -F, -v promoted="$(date -u -d "@$(($(date +%s) - age + 2))" '+%F %T')" '$1 > promoted')
-  [ -z "$late" ] || has_woken_up || fail "$data has $(echo "$late" | wc -l) commits from after the promotion; to discard them, $to_discard" "$has_commits"
-}
-
-# A frozen server that wakes up commits the requests that had reached it before the fence, and can answer none of them.
-# The canary uses TCP, so a late write of it marks that moment.
-has_woken_up() {
-  [ -n "${BATON_SERVICE-}" ] || return
-  first_s=$(date -ud "$(echo "$late" | sed -n '1s/,.*//p')" +%s) last_s=$(date -ud "$(echo "$late" | sed -n '$s/,.*//p')" +%s)
-  table=$(run_sql "$primary$(conninfo_pair dbname "$BATON_PARAM_DATABASE")" \
-    "SELECT oid || '/' || pg_relation_filenode(to_regclass('public.baton_canary')) FROM pg_database WHERE datname = current_database()")
-  [ $((last_s - first_s)) -le 1 ] && [ -n "$table" ] || return
-  writes=$(discarded_records Heap | sed -En "s|.* tx: *([0-9]+),.* rel [0-9]+/$table .*|\1|p" | tail -n 20)
-  echo "$late" | cut -d, -f2 | grep -qxF "$writes" && echo "discards the commits that the server made when it woke up behind its fence"
+  late=$(discarded_commits | awk -F, -v promoted="$(date -u -d "@$(($(date +%s) - age + 2))" '+%F %T')" '$1 > promoted')
+  [ -z "$late" ] || fail "$data has $(echo "$late" | wc -l) commits from after the promotion; to discard them, $to_discard"
 }
 
 stop_and_save() {
@@ -348,8 +338,6 @@ system=$(run_sql "$primary replication=true" IDENTIFY_SYSTEM) || refuse "$host:$
 [ "$(ask "SELECT pg_read_file('postmaster.pid')")" != "$(cat "$data/postmaster.pid" 2>/dev/null)" ] || refuse "$data is the primary itself"
 segment=${facts%|*} major=${facts#*|} timeline=$(echo "$system" | cut -d'|' -f2) how=copy
 awaited="coalesce(nullif(current_setting('synchronous_standby_names'), ''), current_setting('baton.synchronous_standby_names', true), '')"
-# A service that has had more sides goes on waiting for copies by these names.
-[ -z "${BATON_SERVICE-}" ] || case $(ask "SELECT $awaited") in *baton_*) is_named=true ;; esac
 require_visible_server
 find_server
 if [ -d "$kept" ]; then require_own "$kept"
@@ -367,7 +355,7 @@ if [ -n "$how" ]; then
   await_streaming "$since"
 fi
 as rm -rf "$data"/baton.old.* "$data"/pg_wal/baton.old.* "$data"/pg_tblspc/*/baton.old.*
-[ "$is_named" = true ] || wait_for_standbys_again
+wait_for_standbys_again
 [ ! -d "$saved/discarded" ] || echo "the log of the discarded writes is in $saved/discarded; pg_waldump reads it"
 [ ! -d "$saved/unarchived" ] || echo "warning: the archive lacks the log in $saved/unarchived; archive it" >&2
 output "how=${how:-follow}" "saved=$([ ! -d "$saved" ] || echo "$saved")" "unarchived=$(find "$saved/unarchived" -type f 2>/dev/null | wc -l)"

@@ -8,8 +8,7 @@ find_server
 # What the undo has to restore.
 [ -f "$data/standby.signal" ] || {
   if server_runs; then was=running; else was=down; fi
-  # A managed service has no undo, so it can stop a server whose disk is full.
-  echo "$BATON_RUN $was" | as tee "$data/baton.stopped-by" >/dev/null || [ -n "${BATON_SERVICE-}" ]
+  echo "$BATON_RUN $was" | as tee "$data/baton.stopped-by" >/dev/null
 }
 # A target of an earlier restore would promote the server at its next start. The last line of several counts.
 ! grep -Eq "^recovery_target(_lsn|_name|_time|_xid)? *= *'[^']" "$data/postgresql.auto.conf" ||

@@ -2,7 +2,7 @@
 # An empty line ends each function. They share the variables of the script.
 # shellcheck disable=SC2034,SC2154
 
-as() { if [ "$(id -u)" = 0 ]; then setpriv --reuid="$owner" --regid="$owner" --init-groups -- "$@"; else "$@"; fi; }
+as() { if [ "$(id -u)" = 0 ]; then env -u HOME setpriv --reuid="$owner" --regid="$owner" --init-groups -- "$@"; else "$@"; fi; }
 
 output() { printf '%s\n' "$@" >>"$BATON_OUTPUT"; }
 
@@ -322,13 +322,6 @@ hold_log() {
 }
 
 release_log() { as sed -i --follow-symlinks "/^wal_keep_size = '1000TB'\$/d; /^\$/d" "$data/postgresql.auto.conf" || :; }
-
-# Lets commits on `$primary` wait for the standbys $1, and keeps $2 for later. ALTER SYSTEM accepts only a setting that the session knows.
-set_names() {
-  run_sql "$primary" "SET baton.synchronous_standby_names = ''; ALTER SYSTEM SET baton.synchronous_standby_names = :'b';
-    ALTER SYSTEM SET synchronous_standby_names = :'a'; SELECT pg_reload_conf()" "$1" "$2" >/dev/null || return
-  while shown=$(run_sql "$primary" 'SHOW synchronous_standby_names') || return; [ "$shown" != "$1" ]; do sleep 0.05; done
-}
 
 # For how many standbys a commit waits, with $1 in `synchronous_standby_names`.
 standbys_needed() { printf '%s\n' "$1" | sed -E 's/^ *(any|first)? *([0-9]+) *\(.*/\2/I; t; s/^ *$/0/; t; s/.*/1/'; }

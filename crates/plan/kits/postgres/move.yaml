@@ -31,7 +31,7 @@ spec:
     to-data: {type: string, default: "${params.data-${params.to}}"}
     standbys: {type: string, default: "<<standbys>>", description: "Further standbys, each HOST:PORT, with commas."}
     commit-alone: {type: boolean, default: <<commit-alone>>, description: "Whether a synchronous pair commits without a standby until the rebuild."}
-    lose-slots: {type: boolean, default: <<lose-slots>>, description: "Whether a graceful move may lose logical replication slots."}
+    lose-slots: {type: boolean, default: <<lose-slots>>, description: "Whether a graceful move may lose logical replication slots and unlogged tables."}
   rules: [params.from != params.to]
   # A promotion cannot be undone, so a person decides after a failure.
   onFailure: pause

@@ -17,7 +17,7 @@ params:
   rpo: {type: duration, default: 30s, description: "How much data a failover may lose without asking."}
   automatic: {type: boolean, default: false, description: "Whether Baton fails over and rebuilds without a person. It needs a keeper on each database host."}
   commit-alone: {type: boolean, default: true, description: "Whether a synchronous pair commits without a standby from a failover until the rebuild."}
-  lose-slots: {type: boolean, default: false, description: "Whether a graceful move may lose logical replication slots."}
+  lose-slots: {type: boolean, default: false, description: "Whether a graceful move may lose logical replication slots and unlogged tables."}
 rules:
   - params.from != params.to
   - {that: 'params["primary-host"] != params["standby-host"] || params["primary-port"] != params["standby-port"]', message: the primary and the standby must be two servers}
