@@ -16,16 +16,18 @@ from trials import (
     mysql_example,
     own_failover,
     patroni,
+    postgres,
     postgres_kit,
     predictions,
     readiness,
+    rebuilds,
     sides,
     traffic,
     upgrade,
 )
 from trials.trial import Trial
 
-MODULES = [managed, sides, drivers, upgrade, traffic, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, keepers, mysql_example, patroni, copies, losses, readiness, faults, predictions]
+MODULES = [managed, postgres, rebuilds, sides, drivers, upgrade, traffic, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, keepers, mysql_example, patroni, copies, losses, readiness, faults, predictions]
 TRIALS: dict[str, Trial] = {name: trial for module in MODULES for name, trial in module.group.trials.items()}
 
 

@@ -12,7 +12,7 @@ from pathlib import Path
 from lab.client import Client
 from lab.cluster import Cluster, find_processes
 from lab.postgres import BIN, NEEDS, NEWEST_BIN, TABLE, Postgres, kit_values, make_folder, managed_spec
-from lab.system import Failure, Json, cpu_seconds, run, wait_for
+from lab.system import Failure, Json, cpu_seconds, find_pids, run, wait_for
 from lab.world import ROOT, World, frozen, inside, mount_disk
 from trials.trial import Group, Suite
 
@@ -371,15 +371,15 @@ def idle_cost(shop: Shop) -> None:
 
     def used(server: Postgres) -> dict[str, float]:
         pids = {role: shop.world.processes[role, server.region].pid for role in ("agent", "keeper")} | {"server": server.pids()[0]}
-        return {name: cpu_seconds(pid) for name, pid in pids.items()}
+        return {name: cpu_seconds(pid) for name, pid in pids.items()} | {"supervisors": sum(map(cpu_seconds, find_pids("--parent", pids["agent"])))}
 
     shop.manage()
     with shop.client.turn:
         time.sleep(12)
         before = [used(shop.east), used(shop.west)]
-        time.sleep(30)
+        time.sleep(60)
         for server, earlier in zip((shop.east, shop.west), before):
-            shares = {name: round((now - earlier[name]) / 0.3, 1) for name, now in used(server).items()}
+            shares = {name: round((now - earlier[name]) / 0.6, 2) for name, now in used(server).items()}
             print(f"{server.region} uses {sum(shares.values()):.1f} % of a core: {shares}")
 
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from lab import mysql, postgres, redis
 from lab.server import Server
-from lab.system import wait_for
+from lab.system import Failure, wait_for
 from lab.world import PROGRAMS, REGIONS, World, install
 from trials.drivers import Store, with_redis
 from trials.trial import Group, Suite
@@ -40,6 +40,17 @@ class ReleasedStore(Store[Server]):
         return int(self.cluster.json("cluster", "upgrade", "status")["cluster_version"])
 
 
+def require_old_driver(store: ReleasedStore) -> None:
+    """The released agents lack the new one, so only the unchanged file is accepted."""
+    store.manage()
+    try:
+        store.apply(delete="first")
+    except Failure as error:
+        assert "upgrade the agents east-1, west-1" in str(error), error
+    else:
+        raise AssertionError("a changed file was accepted")
+
+
 def upgrade(store: ReleasedStore) -> None:
     store.manage()
     released_version = store.cluster_version()
@@ -50,6 +61,8 @@ def upgrade(store: ReleasedStore) -> None:
     store.replace("coordinator", "north")
     store.cluster.lead_from("north")
     store.await_whole()
+    if isinstance(store.east, postgres.Postgres):
+        require_old_driver(store)
     store.fail_over()
 
     store.replace("coordinator", "east")
@@ -60,7 +73,10 @@ def upgrade(store: ReleasedStore) -> None:
     assert store.cluster_version() > released_version
     store.await_whole()
     store.fail_over()
+    errors = len(store.client.errors)
     store.manage()
+    assert len(store.client.errors) == errors and "earlier release" not in store.cluster.baton("status")
+    store.fail_over()
 
 
 group: Group[ReleasedStore] = Group("upgrade", ["$BATON_RELEASE"], ReleasedStore, Store.require_all_rows)

@@ -1,0 +1,228 @@
+"""Managed PostgreSQL as people run it: secured, backed up, subscribed to, large, and upgraded."""
+
+import re
+import time
+from pathlib import Path
+
+from lab.client import Client
+from lab.postgres import AS_POSTGRES, BIN, NEEDS, NEWEST_BIN, Postgres, make_folder, managed_spec
+from lab.system import attempt, run, wait_for
+from lab.world import ADDRESS, ROOT, frozen, inside
+from trials.clients import await_canaries, running
+from trials.managed import ARCHIVE, FAILOVER_SLOTS, PAGES, PROJECT, REWINDS, Shop
+from trials.trial import Group, Suite
+
+NEWEST = (f"{NEWEST_BIN}/postgres",)
+BACKUPS = ROOT / "pgbackrest.conf"
+# pgbench needs 15 MB for each unit.
+LARGE_SCALE = 340
+
+group = Group("postgres", NEEDS, Shop, Shop.await_whole)
+
+
+def follow_log(shop: Shop, number: int) -> str:
+    done = attempt(*shop.cluster.command, "run", "logs", f"shop-follow-{number}", "follow")
+    return done.stdout + done.stderr
+
+
+def lose_idle_primary(shop: Shop) -> None:
+    """Its copy has all rows."""
+    with shop.client.turn:
+        shop.client.await_rows(shop.standby)
+        shop.world.power_off(shop.primary.region)
+    shop.swap()
+    wait_for("the failover", lambda: shop.client.side() == shop.primary.region)
+
+
+@group.trial(REWINDS, suite=Suite.CI)
+def secured(shop: Shop) -> None:
+    """Agents need TLS and passwords, north may not log in as the superuser, and each server has its own key."""
+    key = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
+    authority = make_folder(ROOT / "authority")
+    run(*AS_POSTGRES, *key, "-subj", "/CN=ca", "-keyout", authority / "key", "-out", authority / "crt")
+    shop.east.sql(r"ALTER ROLE postgres PASSWORD 'it''s a:\secret'; CREATE ROLE canary LOGIN PASSWORD 'plain'; CREATE DATABASE baton OWNER canary")
+    (ROOT / "secret").write_text(r"it's a:\secret")
+    (ROOT / "plain").write_text("plain")
+    shop.west.copy(shop.east.login())
+    rules = ["local all postgres peer", "hostssl baton canary all scram-sha-256"]
+    rules += [f"hostssl all,replication postgres {ADDRESS[region]}/32 scram-sha-256" for region in ("east", "west")]
+    rules += [f"host all all {ADDRESS[region]}/32 reject" for region in ("east", "west", "north")] + ["host all all all trust"]
+    keys = {}
+    for server in (shop.east, shop.west):
+        own = make_folder(server.data / "tls")
+        extensions = ["-addext", "basicConstraints=CA:FALSE", "-addext", f"subjectAltName=IP:{server.host}"]
+        run(*AS_POSTGRES, *key, "-subj", "/CN=shop", "-keyout", own / "key", "-out", own / "crt", "-CA", authority / "crt", "-CAkey", authority / "key", *extensions)
+        keys[own / "key"] = (own / "key").read_text()
+        (server.data / "pg_hba.conf").write_text("\n".join(rules))
+        server.control("stop")
+        server.configure("ssl=on\nssl_cert_file='tls/crt'\nssl_key_file='tls/key'")
+    logins = {"password": f"file:{ROOT}/secret", "client-user": "canary", "client-password": f"file:{ROOT}/plain", "database": "baton"}
+    shop.manage(**logins)
+    await_canaries(shop)
+    assert "has the password of the superuser" in follow_log(shop, 1)
+    shop.manage(tls=str(authority / "crt"), **logins)
+    shop.east.sql("CREATE UNLOGGED TABLE sessions ()")
+    assert "unlogged tables postgres.public.sessions" in refused_move(shop)
+    shop.manage(tls=str(authority / "crt"), accept=["unlogged-tables:postgres.public.sessions"], **logins)
+    shop.move()
+    await_canaries(shop)
+    lose_idle_primary(shop)
+    shop.boot("west")
+    shop.await_whole()
+    assert all(path.read_text() == text for path, text in keys.items())
+    assert "secret" not in shop.west.sql("SHOW primary_conninfo")
+
+
+def refused_move(shop: Shop) -> str:
+    """The run of a planned move that must fail."""
+    shop.client.await_writes()
+    shop.client.await_rows(shop.standby)
+    name = shop.cluster.json("service", "move", "shop", "--to", shop.standby.region)["moves"][0]["run"]
+    assert attempt(*shop.cluster.command, "run", "wait", name).returncode
+    return str(shop.cluster.show(name))
+
+
+@group.trial(f"archive_mode=on\narchive_command='pgbackrest --config={BACKUPS} --stanza=shop archive-push %p'", needs=("pgbackrest",))
+def from_a_backup(shop: Shop) -> None:
+    """The primary has removed the log since the backup, so that comes from the archive."""
+    folder = make_folder(ROOT / "backups")
+    shop.east.control("stop")
+    shop.east.configure(f"unix_socket_directories='{folder}'")
+    places = "".join(f"{name}-path={make_folder(folder / name)}\n" for name in ("repo1", "lock", "log", "spool"))
+    BACKUPS.write_text(f"[global]\n{places}start-fast=y\ncompress-type=none\n[shop]\npg1-path={shop.east.data}\npg1-socket-path={folder}\n")
+    for verb in ("stanza-create", "backup"):
+        run(*inside("east"), *AS_POSTGRES, "pgbackrest", f"--config={BACKUPS}", "--stanza=shop", verb)
+    shop.east.sql("SELECT txid_current(), pg_switch_wal(); CHECKPOINT;" * 4)
+    shop.manage(**{"pgbackrest": "shop", "pgbackrest-config": str(BACKUPS)})
+    log = follow_log(shop, 1)
+    assert "restoring the backup" in log and "copying the primary" not in log and "shop-follow-2" not in shop.cluster.runs(), log
+    shop.move()
+
+
+@group.trial(REWINDS + FAILOVER_SLOTS, None, NEWEST_BIN, needs=NEWEST)
+def subscriber(shop: Shop) -> None:
+    """It gets all rows through a failover, also while the old primary stays away, and through the move back."""
+
+    def await_slot() -> None:
+        lasting = "SELECT 1 FROM pg_replication_slots WHERE synced AND NOT temporary"
+        wait_for("the slot on the standby", lambda: shop.primary.sql("SELECT pg_log_standby_snapshot()") and shop.standby.sql(lasting), interval_s=1)
+
+    shop.manage(bin=str(NEWEST_BIN))
+    shop.east.sql("CREATE PUBLICATION feed FOR TABLE writes")
+    reader = Postgres("north", programs=NEWEST_BIN).create("wal_receiver_timeout=5s")
+    both = f"host={shop.east.host},{shop.west.host} port=5432,5433 user=postgres target_session_attrs=read-write tcp_user_timeout=2000"
+    reader.sql(f"CREATE TABLE writes (name text); CREATE SUBSCRIPTION feed CONNECTION '{both}' PUBLICATION feed WITH (failover)")
+    shop.client.await_rows(reader)
+    await_slot()
+    lose_idle_primary(shop)
+    shop.client.await_rows(reader)
+    shop.boot("east")
+    shop.await_whole()
+    assert shop.west.sql("SHOW synchronized_standby_slots") == "standby"
+    await_slot()
+    shop.move()
+    shop.client.await_rows(reader)
+    assert reader.sql("SELECT count(*) - count(DISTINCT name) FROM writes") == "0"
+
+
+@group.trial("", None, NEWEST_BIN, needs=NEWEST)
+def major_upgrade(shop: Shop) -> None:
+    """pg_upgrade makes another database also if the version stays."""
+    shop.manage(bin=str(NEWEST_BIN))
+    folder = make_folder(ROOT / "new")
+    east, west = (Postgres(old.region, old.port, folder, NEWEST_BIN) for old in (shop.east, shop.west))
+    shop.cluster.baton("service", "pause", "shop")
+    with shop.client.turn:
+        for old in (shop.east, shop.west):
+            old.control("stop")
+        east.create("unix_socket_directories='@postgres'").control("stop")
+        run(*inside("east"), *AS_POSTGRES, "env", "-C", folder, NEWEST_BIN / "pg_upgrade", "-N", "-b", NEWEST_BIN, "-d", shop.east.data, "-D", east.data)
+        east.start()
+    shop.cluster.apply("Service", "shop", **managed_spec(east, west, bin=str(NEWEST_BIN)))
+    shop.cluster.baton("service", "resume", "shop", check=False)
+    shop.await_page("has another database")
+    shop.client.await_writes()
+    shop.cluster.baton("service", "set", "shop", "east", "active", "--reason", "upgraded")
+    shop.cluster.baton("service", "resume", "shop")
+    shop.await_whole()
+    assert "shop-move-1" not in shop.cluster.runs()
+
+
+@group.trial(REWINDS)
+def stuck_promotion(shop: Shop) -> None:
+    """The replay of the first copy is frozen, so the second one takes over."""
+    north = Postgres("north")
+    shop.cluster.start_keeper("north", "--protect shop=5432")
+    shop.cluster.apply("Service", "shop", **managed_spec(shop.east, shop.west, north))
+    shop.await_whole()
+    with shop.client.turn, frozen(shop.west.process("startup")):
+        shop.client.await_rows(north)
+        shop.world.cut("east")
+        shop.await_page("has made no progress in west")
+        wait_for("the other copy", lambda: not north.is_standby())
+    assert not shop.client.lost(north)
+    shop.primary, shop.client = north, Client(shop.world, [north])
+    shop.world.heal("east")
+
+
+@group.trial()
+def old_content_lasts_through_a_copy(shop: Shop) -> None:
+    """A person edits the old primary during its copy, which is then interrupted."""
+    shop.manage(**{"copy-rate": "2MB"})
+    lose_idle_primary(shop)
+    run(*AS_POSTGRES, "touch", make_folder(shop.east.data / "pg_log") / "crash")
+    shop.boot("east")
+    wait_for("the copy", (shop.east.data / "baton.new").exists)
+    run(*AS_POSTGRES, "touch", shop.east.data / "renewed.crt")
+    shop.cluster.baton("service", "pause", "shop")
+    shop.cluster.baton("run", "cancel", "shop-follow-2", "--reason", "too slow")
+    wait_for("the old data", lambda: (side := shop.show()["sides"][0])["role"] == "stopped" and side["position"])
+    shop.cluster.baton("service", "resume", "shop")
+    shop.await_whole()
+    assert (shop.east.data / "renewed.crt").exists() and [*ROOT.glob("*.baton-log/*/directories/pg_log/crash")]
+
+
+@group.trial(f"{REWINDS}restore_command='cp {ARCHIVE}/%f %p'")
+def test_restore_in_the_archive(shop: Shop) -> None:
+    (ARCHIVE / "00000002.history").write_text("1\t0/1000000\ta test\n")
+    shop.manage()
+    shop.west.control("stop")
+    shop.await_whole()
+    shop.move()
+
+
+@group.trial("max_wal_size=128MB", "16g")
+def large_and_busy(shop: Shop) -> None:
+    """Prints how true the estimates of a new copy were."""
+    run(BIN / "pgbench", "--initialize", "--init-steps=dtGp", f"--scale={LARGE_SCALE}", shop.east.login())
+    shop.west = shop.standby = Postgres("west", shop.west.port, ROOT / "disk")
+    ends: list[float] = []
+
+    def has_ended() -> bool:
+        work = " ".join(one["purpose"] for one in shop.show()["work"])
+        if found := re.search(r"about (?:(\d+) min)? ?(?:(\d+) s)? left", work):
+            ends.append(time.monotonic() + 60 * int(found[1] or 0) + int(found[2] or 0))
+        return bool(ends) and "copying" not in work
+
+    with running("outside", BIN / "pgbench", "--no-vacuum", "--client=4", "--rate=300", "--time=3600", shop.east.login()):
+        shop.cluster.apply("Service", "shop", **managed_spec(shop.east, shop.west, **{"copy-rate": "80MB", "keep-log": "16MB"}))
+        began = time.monotonic()
+        wait_for("the end of the copy", has_ended, seconds=900, interval_s=1)
+        size = shop.east.sql("SELECT pg_size_pretty(pg_database_size('postgres'))")
+        print(f"{size} took {time.monotonic() - began:.0f} s; the estimates were {min(ends) - began:.0f} to {max(ends) - began:.0f} s")
+        shop.await_whole()
+    assert "shop-follow-2" not in shop.cluster.runs() and not PAGES.exists()
+
+
+def require_classes(programs: Path) -> None:
+    lines = (PROJECT / "crates/drivers/src/postgres/settings.txt").read_text().splitlines()
+    classed = {name for line in lines if not line.startswith("#") for name in line.rpartition(":")[2].split()}
+    rows = [line.split("\t") for line in run(programs / "postgres", "--describe-config").splitlines()]
+    names = {row[0] for row in rows if row[2].startswith(("Replication", "Write-Ahead Log"))}
+    assert "fsync" in names and names <= classed, names - classed
+
+
+alone = Group("postgres", NEEDS, lambda world, programs: programs)
+alone.add("settings", require_classes, BIN, suite=Suite.CI)
+alone.add("settings-of-the-newest", require_classes, NEWEST_BIN, needs=NEWEST)
+group.trials |= alone.trials
