@@ -14,8 +14,8 @@ from trials.trial import Group, Suite
 
 NEWEST = (f"{NEWEST_BIN}/postgres",)
 BACKUPS = ROOT / "pgbackrest.conf"
-# pgbench needs 15 MB for each unit.
-LARGE_SCALE = 340
+# With a fill factor of 10, each unit has 135 MB, and is quick to make.
+LARGE_SCALE = 40
 
 group = Group("postgres", NEEDS, Shop, Shop.await_whole)
 
@@ -174,10 +174,10 @@ def old_content_lasts_through_a_copy(shop: Shop) -> None:
     shop.boot("east")
     wait_for("the copy", (shop.east.data / "baton.new").exists)
     run(*AS_POSTGRES, "touch", shop.east.data / "renewed.crt")
-    shop.cluster.baton("service", "pause", "shop")
+    shop.cluster.baton("automation", "off", "--reason", "too slow")
     shop.cluster.baton("run", "cancel", "shop-follow-2", "--reason", "too slow")
     wait_for("the old data", lambda: (side := shop.show()["sides"][0])["role"] == "stopped" and side["position"])
-    shop.cluster.baton("service", "resume", "shop")
+    shop.cluster.baton("automation", "on")
     shop.await_whole()
     assert (shop.east.data / "renewed.crt").exists() and [*ROOT.glob("*.baton-log/*/directories/pg_log/crash")]
 
@@ -194,7 +194,7 @@ def test_restore_in_the_archive(shop: Shop) -> None:
 @group.trial("max_wal_size=128MB", "16g")
 def large_and_busy(shop: Shop) -> None:
     """Prints how true the estimates of a new copy were."""
-    run(BIN / "pgbench", "--initialize", "--init-steps=dtGp", f"--scale={LARGE_SCALE}", shop.east.login())
+    run(BIN / "pgbench", "--initialize", "--init-steps=dtGp", "--fillfactor=10", f"--scale={LARGE_SCALE}", shop.east.login())
     shop.west = shop.standby = Postgres("west", shop.west.port, ROOT / "disk")
     ends: list[float] = []
 
