@@ -165,6 +165,19 @@ def stuck_promotion(shop: Shop) -> None:
     shop.world.heal("east")
 
 
+@group.trial(REWINDS)
+def started_during_its_rebuild(shop: Shop) -> None:
+    """A supervisor starts the old primary whenever that is incomplete."""
+    shop.manage()
+    lose_idle_primary(shop)
+    data = shop.east.data
+    shop.boot("east")
+    loop = f"while sleep 0.02; do [ ! -d {data}.baton-rebuild ] || {BIN}/postgres -D {data}; done 2>> {shop.east.log}"
+    with running("east", *AS_POSTGRES, "sh", "-c", loop):
+        shop.await_whole()
+    assert "invalid permissions" in shop.east.log.read_text()
+
+
 @group.trial()
 def old_content_lasts_through_a_copy(shop: Shop) -> None:
     """A person edits the old primary during its copy, which is then interrupted."""

@@ -202,6 +202,12 @@ impl<'a> Launcher<'a> {
         stopped
     }
 
+    /// Ends the server and its unit at once.
+    pub(super) fn abort(&self) -> Result<()> {
+        self.shut_down(Duration::ZERO)?;
+        self.side.abort()
+    }
+
     pub(super) fn remove_temporary_settings(&self) {
         if let Err(error) = AutoConf::edit(self.side, |file| _ = file.remove(is_temporary)) {
             eprintln!("warning: {error:#}");

@@ -3,7 +3,6 @@
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use anyhow::{Context, Result};
 
@@ -22,6 +21,9 @@ const OLD: &str = "baton.old.";
 /// In the marker: all of the new content is on disk.
 const COPIED: &str = "copied";
 const LINKS: &str = "pg_tblspc";
+/// The server does not start in a directory with any of these bits, as a new mount point has them.
+const REFUSED_MODE: u32 = 0o027;
+const LISTED_BY_ALL: u32 = 0o004;
 
 /// A rebuild of a server whose log is saved. Its marker has the server's own files, and proves that the rest of the old content may go.
 pub(super) struct Rebuild<'a> {
@@ -86,12 +88,24 @@ impl<'a> Rebuild<'a> {
 
     /// Gives the old content up. That happens as late as possible: it may be the last with data, and people edit its settings.
     pub(super) fn mark(&self) -> Result<()> {
-        let side = self.side;
-        self.launcher.shut_down(Duration::ZERO)?;
-        side.abort()?;
-        if owns(&self.marker) {
-            return Ok(());
+        if !owns(&self.marker) {
+            self.create_marker()?;
         }
+        // A boot or a person could start the server on half of its files.
+        if self.side.data.exists() {
+            self.change_mode(|mode| mode | LISTED_BY_ALL)?;
+        }
+        self.launcher.abort()
+    }
+
+    fn change_mode(&self, change: fn(u32) -> u32) -> Result<()> {
+        let mode = change(fs::metadata(&self.side.data)?.mode());
+        fs::set_permissions(&self.side.data, Permissions::from_mode(mode))
+            .with_context(|| format!("{} must belong to the server's user", self.side))
+    }
+
+    fn create_marker(&self) -> Result<()> {
+        let side = self.side;
         let (draft, own) = (empty_draft(&self.marker)?, own_entries(side, &self.launcher.config()?)?);
         save::other_directories(side, &own)?;
         for entry in own
@@ -179,14 +193,11 @@ impl<'a> Rebuild<'a> {
             remove(&files::within(&side.data, entry))?;
             files::copy(entry, &files::within(&side.data, entry))?;
         }
-        // The server refuses a directory that others may enter, such as a new mount point.
-        Ok(fs::set_permissions(
-            &side.data,
-            Permissions::from_mode(fs::metadata(&side.data)?.mode() & !0o027),
-        )?)
+        Ok(())
     }
 
     pub(super) fn finish(self) -> Result<()> {
+        self.change_mode(|mode| mode & !REFUSED_MODE)?;
         let draft = empty_draft(&self.marker)?;
         rename_marker(&self.marker, &draft)?;
         clear(&draft, |_| true)?;

@@ -135,6 +135,10 @@ impl<'a> Standby<'a> {
 
     /// False if the log that the server needs is gone.
     pub(super) fn start(&self) -> Result<bool> {
+        // Somebody else may have started it with its earlier settings.
+        if self.launcher.side.server()?.is_some() {
+            self.launcher.abort()?;
+        }
         let timeline = self.primary.history.timeline;
         // The archive may not have this file yet.
         if let Some(text) = &self.primary.history_file {
