@@ -98,5 +98,5 @@ def add_third_side(desk: Desk) -> None:
     desk.retry("apply --set shop recovery")
     desk.start_keeper(north, "--protect db=5432")
     desk.kill_leader()
-    desk.await_health()
     require_keeper(north, UNIT, "db")
+    desk.await_health()
