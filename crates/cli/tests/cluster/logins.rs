@@ -18,8 +18,8 @@ fn open_phone() -> Option<Chromium> {
     Some(phone)
 }
 
-/// A cluster whose coordinators serve consoles on one host, and the URL of the leader's.
-fn start_cluster() -> (Cluster, String) {
+/// A cluster whose coordinators serve consoles on one host, and their URLs.
+fn start_cluster() -> (Cluster, [String; 3]) {
     let mut cluster = Cluster::start(&[], "");
     cluster.make_certificates();
     let consoles = cluster.free_addresses::<3>();
@@ -28,8 +28,13 @@ fn start_cluster() -> (Cluster, String) {
     }
     cluster.act_as("admin");
     cluster.wait_until_ready();
-    let url = format!("https://{}", consoles[cluster.leader() as usize - 1]);
-    (cluster, url)
+    (cluster, consoles.map(|address| format!("https://{address}")))
+}
+
+/// The console to which a link leads. On a busy machine, the leader can change at any time.
+#[track_caller]
+fn console_of(link: &str, consoles: &[String]) -> (u64, String) {
+    (1..).zip(consoles.to_vec()).find(|(_, console)| link.starts_with(&format!("{console}/"))).expect(link)
 }
 
 fn create_link(cluster: &Cluster) -> String {
@@ -42,6 +47,8 @@ fn wait_for_visitor(phone: &mut Chromium, name: &str) {
 }
 
 fn log_in_at_provider(phone: &mut Chromium, page: &str, name: &str) {
+    // A live page without its cookie would go to another console.
+    phone.navigate("about:blank");
     phone.call("Network.clearBrowserCookies", &json!({}));
     phone.navigate(page);
     assert_eq!(phone.evaluate(READABILITY_CHECK), json!([]));
@@ -73,12 +80,7 @@ fn assert_refused(phone: &mut Chromium, form: &str, why: &str) {
 #[test]
 fn a_person_follows_a_notification_logs_in_and_answers() {
     let Some(mut phone) = open_phone() else { return };
-    let (mut cluster, console) = start_cluster();
-    let Some(provider) = OidcProvider::start(&format!("{console}/login/callback")) else { return };
-    cluster.baton(&["access", "provider", "--issuer", &provider.issuer, "--client", "baton"]).success();
-    for (group, role) in [("team-ana", "operator"), ("team-eve", "operator"), ("team-vic", "viewer")] {
-        cluster.baton(&["access", "grant", "--group", group, "--role", role]).success();
-    }
+    let (mut cluster, consoles) = start_cluster();
     cluster.add_agent("w1", "west", 4);
     cluster.invite_agent("w1", "west");
     let command = ["sh", "-c", "echo \"$0\" >> \"$1\"", "${params.link}", &cluster.file("told")];
@@ -89,7 +91,13 @@ fn a_person_follows_a_notification_logs_in_and_answers() {
     cluster.register("notification", "oncall", &file);
     let run = cluster.run_plan("shop", APPROVAL);
     let link = cluster.wait_for("a message", || cluster.witness("told").pop());
+    let (_, console) = console_of(&link, &consoles);
     assert_eq!(link, format!("{console}/runs/{run}"));
+    let Some(provider) = OidcProvider::start(&format!("{console}/login/callback")) else { return };
+    cluster.baton(&["access", "provider", "--issuer", &provider.issuer, "--client", "baton"]).success();
+    for (group, role) in [("team-ana", "operator"), ("team-eve", "operator"), ("team-vic", "viewer")] {
+        cluster.baton(&["access", "grant", "--group", group, "--role", role]).success();
+    }
 
     log_in_at_provider(&mut phone, &link, "vic");
     phone.wait_for_text("Go on?");
@@ -99,6 +107,7 @@ fn a_person_follows_a_notification_logs_in_and_answers() {
 
     log_in_at_provider(&mut phone, &link, "eve");
     cluster.baton(&["cert", "revoke", "person/eve"]).success();
+    phone.wait_until("document.readyState === 'complete' && !document.body.dataset.live");
     phone.wait_for_text("was revoked");
     assert_refused(&mut phone, "choice=approve&step=ok", "was revoked");
 
@@ -124,15 +133,16 @@ fn a_person_follows_a_notification_logs_in_and_answers() {
 #[test]
 fn a_link_works_once_and_its_login_survives_its_coordinator() {
     let Some(mut phone) = open_phone() else { return };
-    let (mut cluster, console) = start_cluster();
+    let (mut cluster, consoles) = start_cluster();
     let run = cluster.run_plan("shop", APPROVAL);
     let link = create_link(&cluster);
+    let (coordinator, console) = console_of(&link, &consoles);
     phone.navigate(&link);
     phone.click("#login button", "Log in");
     wait_for_visitor(&mut phone, "admin");
     phone.navigate(&format!("{console}/runs/{run}"));
 
-    cluster.kill_server(cluster.leader());
+    cluster.kill_server(coordinator);
     phone.wait_until(&format!("location.origin !== {console:?}"));
     wait_for_visitor(&mut phone, "admin");
     phone.wait_until("document.querySelector('.question fieldset:enabled') !== null");
@@ -153,8 +163,10 @@ fn a_link_works_once_and_its_login_survives_its_coordinator() {
 
 #[test]
 fn a_cookie_is_protected_and_counts_only_for_the_consoles_own_pages() {
-    let (cluster, console) = start_cluster();
+    let (cluster, consoles) = start_cluster();
     let run = cluster.run_plan("shop", APPROVAL);
+    let link = create_link(&cluster);
+    let (_, console) = console_of(&link, &consoles);
     let (jar, root) = (cluster.file("cookies"), cluster.file("certs/admin/ca.pem"));
     let curl = |arguments: &[&str], expected: &str| {
         let flags = ["-si", "--noproxy", "*", "--cacert", &root, "-b", &jar, "-c", &jar];
@@ -166,7 +178,7 @@ fn a_cookie_is_protected_and_counts_only_for_the_consoles_own_pages() {
     for path in ["/", "/live", "/api/v1/runs", "/login/callback?code=a&state=b"] {
         curl(&[&format!("{console}{path}")], "403 Forbidden");
     }
-    curl(&[&create_link(&cluster), "-d", "", "-H", &own], "HttpOnly; SameSite=Lax; Secure");
+    curl(&[&link, "-d", "", "-H", &own], "HttpOnly; SameSite=Lax; Secure");
     curl(&[&format!("{console}/api/v1/runs")], "404 Not Found");
     for (origin, status) in [
         ("Origin: https://other.example", "403 Forbidden"),

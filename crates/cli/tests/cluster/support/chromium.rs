@@ -131,7 +131,14 @@ impl Chromium {
 
     /// Opens an address, and waits until the page and its script are loaded.
     pub(crate) fn navigate(&mut self, address: &str) {
-        let opened = self.call("Page.navigate", &json!({"url": address}));
+        // The old page may reload itself meanwhile, and another test may change the network.
+        let is_interrupted = |opened: &Value| {
+            ["net::ERR_ABORTED", "net::ERR_NETWORK_CHANGED"].iter().any(|text| opened["errorText"] == *text)
+        };
+        let mut attempts = (0..5).map(|_| self.call("Page.navigate", &json!({"url": address})));
+        let opened = attempts
+            .find(|opened| !is_interrupted(opened))
+            .unwrap_or_else(|| panic!("{address} is always interrupted"));
         assert!(opened["errorText"].is_null(), "{address}: {opened}");
         let there = format!("document.readyState === 'complete' && location.href.startsWith({address:?})");
         self.wait_until(&there);
@@ -180,6 +187,7 @@ impl Chromium {
                return [box.x + box.width / 2, box.y + box.height / 2];
              }})()"
         );
+        self.wait_until(&format!("document.readyState === 'complete' && {found} !== null"));
         // A live update can move or replace the element under the mouse. A click that misses it is discarded and repeated.
         self.evaluate(&format!(
             "window.isAiming = true;
@@ -191,8 +199,11 @@ impl Chromium {
         let deadline = Instant::now() + WAIT_TIMEOUT;
         while self.try_evaluate("window.isAiming") == Ok(json!(true)) {
             assert!(Instant::now() < deadline, "no click reached {selector} with {text:?}");
-            self.wait_until(&format!("{found} !== null"));
-            let point = self.evaluate(&found);
+            self.wait_until(&format!("!window.isAiming || {found} !== null"));
+            let Ok(point @ Value::Array(_)) = self.try_evaluate(&format!("window.isAiming && {found}"))
+            else {
+                continue;
+            };
             for kind in ["mousePressed", "mouseReleased"] {
                 let at =
                     json!({"type": kind, "x": point[0], "y": point[1], "button": "left", "clickCount": 1});

@@ -1,9 +1,14 @@
-// Arguments: the library, the address to listen on, and the console's callback. Any password is accepted.
+// Arguments: the library, and the console's callback. It prints its address. Any password is accepted.
 import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { createServer } from "node:http";
 
-const [library, address, callback] = process.argv.slice(1);
+const [library, callback] = process.argv.slice(1);
 const { default: Provider } = await import(library);
-const provider = new Provider(`http://${address}`, {
+const server = createServer().listen(0, "127.0.0.1");
+await once(server, "listening");
+const issuer = `http://127.0.0.1:${server.address().port}`;
+const provider = new Provider(issuer, {
   clients: [{ client_id: "baton", token_endpoint_auth_method: "none", redirect_uris: [callback] }],
   pkce: { required: () => true },
   claims: { profile: ["preferred_username"], groups: ["groups"] },
@@ -14,5 +19,5 @@ const provider = new Provider(`http://${address}`, {
     claims: () => ({ sub: name, preferred_username: name, groups: [`team-${name}`, ...Array.from({ length: 150 }, () => randomUUID())] }),
   }),
 });
-const [host, port] = address.split(":");
-provider.listen(port, host, () => console.log("listening"));
+server.on("request", provider.callback());
+console.log(issuer);

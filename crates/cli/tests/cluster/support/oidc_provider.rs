@@ -1,7 +1,6 @@
 //! A real identity provider: npm's `oidc-provider`. The person NAME is in the group `team-NAME`.
 
 use std::io::{BufRead as _, BufReader};
-use std::net::TcpListener;
 use std::process::{Child, Command, Stdio};
 
 const LIBRARY: &str = "/opt/oidc-provider/node_modules/oidc-provider/lib/index.js";
@@ -20,24 +19,16 @@ impl OidcProvider {
             ));
             return None;
         }
-        let address =
-            TcpListener::bind("127.0.0.1:0").and_then(|free| free.local_addr()).expect("a port").to_string();
         let mut node = Command::new("node");
-        node.args([
-            "--input-type=module",
-            "-e",
-            include_str!("oidc_provider.mjs"),
-            LIBRARY,
-            &address,
-            callback,
-        ]);
+        node.args(["--input-type=module", "-e", include_str!("oidc_provider.mjs"), LIBRARY, callback]);
         let child = node.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("node");
-        let mut provider = OidcProvider { issuer: format!("http://{address}"), child };
+        let mut provider = OidcProvider { issuer: String::new(), child };
         let output = BufReader::new(provider.child.stdout.as_mut().expect("its output"));
-        assert!(
-            output.lines().map_while(Result::ok).any(|line| line == "listening"),
-            "the provider has ended"
-        );
+        provider.issuer = output
+            .lines()
+            .map_while(Result::ok)
+            .find(|line| line.starts_with("http://"))
+            .expect("the provider has ended");
         Some(provider)
     }
 }

@@ -1,5 +1,0 @@
-. ./prelude.sh
-. ../drivers/server.sh
-. ../drivers/mysql.sh
-. ../drivers/mysql-control.sh
-bring_up

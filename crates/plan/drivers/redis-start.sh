@@ -1,4 +1,0 @@
-. ./prelude.sh
-. ../drivers/server.sh
-. ../drivers/redis.sh
-bring_up
