@@ -1,6 +1,6 @@
-//! Inlines the scripts of the step templates, kits and drivers, so that plans and agents need no files.
+//! Inlines the scripts of the step templates and kits, so that plans and agents need no files.
 //!
-//! In their YAML files, an item `- !include FILE` becomes the text of that script. In a script, so does a line `. ../PATH`.
+//! In their YAML files, an item `- !include FILE` becomes the text of that script.
 
 use std::path::Path;
 use std::{env, fs};
@@ -8,7 +8,7 @@ use std::{env, fs};
 const PRELUDE: &str = ". ./prelude.sh\n";
 
 fn main() {
-    for folder in ["catalogue", "kits", "drivers"] {
+    for folder in ["catalogue", "kits"] {
         println!("cargo::rerun-if-changed={folder}");
         inline_folder(Path::new(folder), Path::new(&env::var("OUT_DIR").expect("cargo sets it")));
     }
@@ -33,20 +33,12 @@ fn read(path: &Path) -> String {
 fn inline_script(folder: &Path, line: &str) -> String {
     let Some((item, name)) = line.split_once("!include ") else { return format!("{line}\n") };
     let indent = " ".repeat(item.find('-').expect("an item of a list") + 2);
-    let script = with_sourced_files(folder, &read(&folder.join(name)));
-    let script = script.replacen(PRELUDE, &shared_functions(&script), 1).replace(PRELUDE, "");
+    let script = read(&folder.join(name));
+    let script = script.replacen(PRELUDE, &shared_functions(&script), 1);
     // In a plan, `${` would begin a reference.
     let script = script.replace("${", "$${");
     let lines = script.lines().filter(|line| !line.trim_start().starts_with("# shellcheck "));
     lines.fold(format!("{item}|\n"), |text, line| text + format!("{indent}{line}").trim_end() + "\n")
-}
-
-fn with_sourced_files(folder: &Path, script: &str) -> String {
-    let inline = |line: &str| match line.strip_prefix(". ").filter(|path| path.starts_with("../")) {
-        Some(path) => read(&folder.join(path)),
-        None => format!("{line}\n"),
-    };
-    script.lines().map(inline).collect()
 }
 
 /// The functions of the prelude that the script names, directly or not. Each may call only those above it.

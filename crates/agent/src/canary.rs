@@ -230,7 +230,12 @@ impl Target {
                 }
             }
         });
-        let answers = join_all(tried).await.into_iter().flatten().collect();
-        self.trace.borrow_mut().successors = answers;
+        let answers = BTreeMap::from_iter(join_all(tried).await.into_iter().flatten());
+        self.trace.borrow_mut().successors.clone_from(&answers);
+        if let Some(native) = &self.native {
+            let open = self.order.successors.iter().filter(|(region, _)| answers.get(*region) == Some(&true));
+            join_all(open.map(|(_, address)| timeout(2 * SUCCESSOR_TIMEOUT, native.log_in_at(address))))
+                .await;
+        }
     }
 }

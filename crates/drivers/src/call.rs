@@ -1,13 +1,29 @@
 //! The values that a verb gets, and the outputs that it gives.
 
 use std::collections::BTreeMap;
-use std::env;
 use std::fs::File;
 use std::io::Write;
+use std::{env, fmt};
 
 use anyhow::{Context, Result};
 
 pub(crate) type Outputs = Vec<(&'static str, String)>;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Address {
+    pub(crate) host: String,
+    pub(crate) port: u16,
+}
+
+impl fmt::Display for Address {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}:{}", self.host, self.port)
+    }
+}
+
+fn variable_of(name: &str) -> String {
+    format!("BATON_PARAM_{}", name.to_uppercase().replace('-', "_"))
+}
 
 /// The environment of a verb.
 pub(crate) struct Values(pub(crate) BTreeMap<String, String>);
@@ -18,9 +34,63 @@ impl Values {
         self.0.get(name).map_or("", String::as_str)
     }
 
-    /// A value of the side. Steps leave out those that have their default.
+    /// A value of the side.
     pub(crate) fn get(&self, name: &str) -> &str {
-        self.variable(&format!("BATON_PARAM_{}", name.to_uppercase().replace('-', "_")))
+        self.variable(&variable_of(name))
+    }
+
+    /// Steps leave out the values that have their default. Registered services rely on the defaults, so these never change.
+    pub(crate) fn with_defaults(mut self, defaults: &[(&str, &str)]) -> Values {
+        for (name, default) in defaults {
+            if self.get(name).is_empty() {
+                self.0.insert(variable_of(name), (*default).to_owned());
+            }
+        }
+        self
+    }
+
+    pub(crate) fn has(&self, flag: &str) -> bool {
+        self.get(flag) == "true"
+    }
+
+    pub(crate) fn is_planned(&self) -> bool {
+        self.variable("BATON_MODE") == "graceful" && self.variable("BATON_DRILL") != "true"
+    }
+
+    /// Whether `stop` ends the primary of a planned move, and not a side that must take no writes.
+    pub(crate) fn hands_over(&self) -> Result<bool> {
+        Ok(self.is_planned() && self.standby()? != self.address()?)
+    }
+
+    /// Whether the data of this side counts, whatever its server says.
+    pub(crate) fn is_primary(&self) -> Result<bool> {
+        Ok(self.address()? == self.primary()?)
+    }
+
+    pub(crate) fn address(&self) -> Result<Address> {
+        self.address_in("host", "port")
+    }
+
+    pub(crate) fn primary(&self) -> Result<Address> {
+        self.address_in("primary-host", "primary-port")
+    }
+
+    /// The other side of a move.
+    pub(crate) fn standby(&self) -> Result<Address> {
+        self.address_in("standby-host", "standby-port")
+    }
+
+    fn address_in(&self, host: &str, port: &str) -> Result<Address> {
+        let port = self.get(port).parse().with_context(|| format!("the value {port} is no port"))?;
+        Ok(Address { host: self.get(host).to_owned(), port })
+    }
+
+    /// The side in west of a pair, with further values.
+    #[cfg(test)]
+    pub(crate) fn of_west(more: &[(&str, &str)]) -> Values {
+        let usual =
+            [("region", "west"), ("sides", "east,west"), ("host", "10.0.2.7"), ("primary-host", "10.0.1.7")];
+        Values(usual.iter().chain(more).map(|(name, value)| (variable_of(name), value.to_string())).collect())
     }
 
     pub(crate) fn list(&self, name: &str) -> Vec<&str> {
@@ -44,4 +114,24 @@ pub(crate) fn perform(verb: impl FnOnce(Values) -> Result<Outputs>) -> Result<()
         }
     });
     file.write_all(String::from_iter(lines).as_bytes()).context("cannot write the outputs")
+}
+
+/// Compares the defaults in the code of a driver with those in its YAML file.
+#[cfg(test)]
+pub(crate) fn assert_defaults(driver: &str, defaults: &[(&str, &str)]) {
+    let sides = "[{region: east, agent: e1, host: 10.0.1.7}, {region: west, agent: w1, host: 10.0.2.7}]";
+    let source = format!(
+        "{{apiVersion: baton/v1, kind: Service, metadata: {{name: shop}}, spec: {{uses: {driver}, sides: {sides}}}}}"
+    );
+    let Ok(baton_plan::Automation::Service(service)) =
+        baton_plan::check_automation(&source, baton_plan::builtin())
+    else {
+        panic!("no service")
+    };
+    let values = Values::of_west(&[]).with_defaults(defaults);
+    for (name, value) in
+        service.managed.unwrap().sides[1].values.iter().filter(|(name, _)| *name != "client-user")
+    {
+        assert_eq!(values.get(name), value.replace("false", ""), "{name}");
+    }
 }

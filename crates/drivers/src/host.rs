@@ -1,5 +1,7 @@
 //! The host of a server.
 
+pub(crate) mod daemon;
+pub(crate) mod discard;
 pub(crate) mod files;
 pub(crate) mod owner;
 pub(crate) mod process;

@@ -9,15 +9,26 @@
 //! | How does a verb report progress, wait, and notice that it is ended? | `progress`, `runtime` |
 //! | Which user runs it? Which processes and units does a server have? | `host` |
 //! | How do drivers and the agent's actions connect? | `net` |
-//! | What does each driver do? | `postgres`, `haproxy` |
+//! | How does a driver hold an answer, or the reason why it has none? | `fields`, `failure` |
+//! | Which findings do drivers share, and which refuse a verb? | `findings` |
+//! | How does a server without timelines name its history? | `lineage` |
+//! | How does an agent send the canary of a driver? | `canary` |
+//! | What does each driver do? | `postgres`, `redis`, `mysql`, `haproxy` |
 
 mod call;
+pub mod canary;
 mod exit;
+mod failure;
+mod fields;
+mod findings;
 pub mod haproxy;
 mod host;
+mod lineage;
+mod mysql;
 pub mod net;
 mod postgres;
 mod progress;
+mod redis;
 mod runtime;
 
 use std::process::ExitCode;
@@ -26,6 +37,9 @@ use std::process::ExitCode;
 pub fn run(driver: &str, verb: &str) -> ExitCode {
     exit::exit_code(match driver {
         "postgres" => call::perform(|values| postgres::perform(verb, values)),
+        _ if verb == "canary" => call::perform(|values| canary::perform(driver, values)),
+        "redis" => call::perform(|values| redis::perform(verb, values)),
+        "mysql" => call::perform(|values| mysql::perform(verb, values)),
         _ => Err(exit::refusal(format!("this agent has no driver {driver:?}; upgrade it"))),
     })
 }

@@ -46,7 +46,7 @@ pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
     let side = &Side::enter(values)?;
     match verb {
         "status" => return status::status(side),
-        "examine" => return examine::examine(side),
+        "examine" => return examine::find(side).map(crate::findings::outputs),
         "follow" => return follow::follow(side),
         "rehearse" => return rehearse::rehearse(side),
         "stop" => return stop::stop(side),

@@ -39,6 +39,14 @@ impl Progress {
         }
     }
 
+    /// The same for work whose total becomes known later, or changes with each of its stages.
+    pub(crate) fn report_of(&mut self, done: u64, total: Option<u64>, text: &str) {
+        if total != self.total {
+            *self = Progress::begin(text, total);
+        }
+        self.report(done, text);
+    }
+
     pub(crate) fn still_for(&self) -> Duration {
         self.moved.elapsed()
     }

@@ -8,6 +8,8 @@ use anyhow::{Result, bail};
 use tokio::runtime::{Builder, Runtime};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
+use crate::failure::Failure;
+
 const POLL_INTERVAL: Duration = Duration::from_millis(25);
 
 thread_local! {
@@ -48,6 +50,25 @@ pub(crate) fn block_on<T>(work: impl Future<Output = T>) -> Result<T> {
     IS_ENDED.set(done.is_none());
     let Some(value) = done else { bail!("it was ended") };
     Ok(value)
+}
+
+/// Waits for some work. While it lasts, `watch` gets its duration once a second, and ends it with an error.
+pub(crate) fn block_while<T>(
+    work: impl Future<Output = T>,
+    mut watch: impl FnMut(Duration) -> Result<()>,
+) -> Result<T> {
+    let (mut work, began) = (std::pin::pin!(work), Instant::now());
+    loop {
+        match block_on(async { tokio::time::timeout(Duration::from_secs(1), &mut work).await })? {
+            Ok(value) => return Ok(value),
+            Err(_) => watch(began.elapsed())?,
+        }
+    }
+}
+
+/// The `watch` for an answer that must come within this time.
+pub(crate) fn within(patience: Duration) -> impl FnMut(Duration) -> Result<()> {
+    move |waited| if waited < patience { Ok(()) } else { Err(Failure::silence().into()) }
 }
 
 pub(crate) fn sleep(time: Duration) -> Result<()> {

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::plan::Probe;
+use crate::plan::{Command, Probe};
 
 /// The most regions that send one canary.
 pub const MAX_SENDERS: usize = 3;
@@ -44,7 +44,18 @@ pub struct CanaryObjectives {
     pub overlap_ms: Option<u64>,
 }
 
+/// The built-in driver whose canary is this shell command.
+pub fn driver_of(script: &str) -> Option<&str> {
+    script.strip_prefix("\"$BATON_PROGRAM\" driver ")?.strip_suffix(" canary || exit 75")
+}
+
 impl Canary {
+    /// Whether a built-in driver sends the request.
+    pub fn is_sent_by_driver(&self) -> bool {
+        let Command::Secretive { run, .. } = &self.request.command else { return false };
+        matches!(&**run, Command::Shell(script) if driver_of(script).is_some())
+    }
+
     /// The parameters of a request from the region `sender`. `side` has the values of a service's side.
     pub fn params(
         sender: &str,

@@ -236,8 +236,13 @@ impl Managed {
 
     /// Whether it was registered with the driver `postgres` of release 0.6, the only one with these values and no `examine`.
     pub fn has_outdated_driver(&self) -> bool {
+        // A stored service does not name its driver, but it has all of the driver's values.
+        const OF_POSTGRES: &[&str] = &["keep-log", "lose-slots"];
+        const OF_REDIS_AND_MYSQL: &[&str] = &["config", "socket", "bin", "user", "password"];
         let has_values = |side: &ManagedSide| {
-            ["keep-log", "lose-slots"].iter().all(|name| side.values.contains_key(*name))
+            [OF_POSTGRES, OF_REDIS_AND_MYSQL]
+                .iter()
+                .any(|names| names.iter().all(|name| side.values.contains_key(*name)))
         };
         self.examine.is_none() && self.sides.iter().all(has_values)
     }

@@ -2,7 +2,9 @@
 
 use std::fs::{self, DirBuilder, File, Permissions};
 use std::io::{self, ErrorKind, Write};
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsExt, lchown, symlink};
+use std::os::unix::fs::{
+    DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt, PermissionsExt, lchown, symlink,
+};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
@@ -88,6 +90,35 @@ pub(crate) fn write(path: &Path, bytes: &[u8]) -> Result<()> {
     rename(&draft, &path)
 }
 
+/// Replaces a mark of `status` in one step, without a sync. It follows no link, and a full disk leaves the old mark.
+pub(crate) fn write_mark(path: &Path, text: &str) {
+    let write = || {
+        let mut builder = tempfile::Builder::new();
+        let mut draft = builder
+            .prefix(".baton")
+            .permissions(Permissions::from_mode(0o644))
+            .tempfile_in(path.parent()?)
+            .ok()?;
+        writeln!(draft, "{text}").ok()?;
+        draft.persist(path).ok()
+    };
+    write();
+}
+
+/// The end of a log.
+pub(crate) fn tail(path: &Path) -> Result<String> {
+    const MAX_BYTES: u64 = 16 << 10;
+    let found = fs::metadata(path)?;
+    anyhow::ensure!(found.is_file(), "{} is no file", path.display());
+    let mut bytes = vec![0; found.len().min(MAX_BYTES) as usize];
+    File::open(path)?.read_exact_at(&mut bytes, found.len().saturating_sub(MAX_BYTES))?;
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
+}
+
+pub(crate) fn is_writable(path: &Path) -> bool {
+    rustix::fs::access(path, rustix::fs::Access::WRITE_OK).is_ok()
+}
+
 pub(crate) fn rename(from: &Path, to: &Path) -> Result<()> {
     fs::rename(from, to).with_context(|| format!("cannot move {} to {}", from.display(), to.display()))?;
     sync_parent(to)
@@ -109,6 +140,13 @@ pub(crate) fn make_directory(path: &Path) -> Result<()> {
     let made = DirBuilder::new().recursive(true).mode(0o700).create(path).or_else(|_| as_agent(as_root));
     made.with_context(|| format!("cannot create {}", path.display()))?;
     sync_parent(path)
+}
+
+/// The same for a directory that all users may enter.
+pub(crate) fn make_open_directory(path: &Path) -> Result<()> {
+    make_directory(path)?;
+    fs::set_permissions(path, Permissions::from_mode(0o755))
+        .with_context(|| format!("cannot change {}", path.display()))
 }
 
 /// Copies a file, a link or a directory, and syncs the copy. It replaces files of the same name.

@@ -6,7 +6,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use nix::unistd::{ROOT, Uid, User, getresuid, initgroups, setgid, setresuid};
+use nix::unistd::{Gid, ROOT, Uid, User, getresuid, initgroups, setgid, setresuid};
 
 /// Becomes this user if the agent runs as root. Programs that the verb starts cannot become root again.
 pub(crate) fn assume(name: &str) -> Result<()> {
@@ -19,6 +19,21 @@ pub(crate) fn assume(name: &str) -> Result<()> {
         setresuid(user.uid, user.uid, ROOT)?;
     }
     Ok(())
+}
+
+/// Does something as the owner of a directory, in a verb that otherwise keeps the rights of the agent.
+pub(crate) fn as_owner_of<T>(directory: &Path, work: impl FnOnce() -> Result<T>) -> Result<T> {
+    if !Uid::effective().is_root() {
+        return work();
+    }
+    let owner = fs::metadata(directory).with_context(|| format!("cannot use {}", directory.display()))?.uid();
+    let group = Gid::current();
+    assume(&owner.to_string())
+        .with_context(|| format!("cannot act as the owner of {}", directory.display()))?;
+    let result = work();
+    setresuid(ROOT, ROOT, ROOT)?;
+    setgid(group)?;
+    result
 }
 
 pub(crate) fn is_agent_root() -> bool {

@@ -40,6 +40,14 @@ impl Process {
             && (is_there() || as_agent(is_there))
     }
 
+    pub(crate) fn name(self) -> String {
+        self.read("comm").trim_end().to_owned()
+    }
+
+    pub(crate) fn directory(self) -> Option<PathBuf> {
+        fs::read_link(self.path("cwd")).ok()
+    }
+
     /// Whether it has this id in its container.
     pub(crate) fn is_known_as(self, inner: Process) -> bool {
         matches!(self.numbers("status", "NSpid")[..], [_, .., last] if i32::try_from(last) == Ok(inner.0))

@@ -2,6 +2,7 @@
 
 use std::env;
 use std::ffi::OsStr;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, bail, ensure};
@@ -18,6 +19,16 @@ pub(crate) fn command(program: impl AsRef<OsStr>) -> Command {
     command.env_clear().envs(INHERITED.into_iter().filter_map(|name| Some((name, env::var_os(name)?))));
     command.env("HOME", home).env("USER", name).stdin(Stdio::null());
     command
+}
+
+/// A program in `bin`, or else in the agent's `PATH`, or where packages put servers.
+pub(crate) fn find(bin: &str, names: &[&str]) -> Result<PathBuf> {
+    let path = format!("{bin}:{}:/usr/sbin:/usr/libexec", env::var("PATH").unwrap_or_default());
+    let directories = path.split(':').map(Path::new).filter(|directory| directory.is_absolute());
+    let mut candidates = directories.flat_map(|directory| names.iter().map(|name| directory.join(name)));
+    candidates.find(|file| file.is_file()).with_context(|| {
+        format!("the agent finds no program {}; give the service `with: {{bin: …}}`", names.join(" or "))
+    })
 }
 
 /// The output of a program that succeeds, in English.

@@ -18,10 +18,13 @@ fn ask(words: &[&str]) -> Result<String> {
     as_agent(|| read(command("systemctl").args(words)))
 }
 
-/// The properties of all loaded services, and of the installed ones with this pattern. An empty line follows each.
-pub(crate) fn describe_all(pattern: &str) -> Result<String> {
+/// The properties of all loaded services, and of the installed ones with these patterns. An empty line follows each.
+pub(crate) fn describe_all(patterns: &[&str]) -> Result<String> {
+    if !has_systemd() {
+        return Ok(String::new());
+    }
     // This fails if nothing matches.
-    let installed = ask(&["list-unit-files", "--no-legend", pattern]).unwrap_or_default();
+    let installed = ask(&[&["list-unit-files", "--no-legend"], patterns].concat()).unwrap_or_default();
     let names = installed
         .lines()
         .filter_map(|line| line.split_whitespace().next())
@@ -29,6 +32,17 @@ pub(crate) fn describe_all(pattern: &str) -> Result<String> {
     ask(&Vec::from_iter(
         ["show", "-p", "Id,Type,Environment,ExecStart", "*.service"].into_iter().chain(names),
     ))
+}
+
+/// The unit that runs one of these programs, with arguments that `fits` accepts. `descriptions` are those of `describe_all`.
+pub(crate) fn running(descriptions: &str, programs: &[&str], fits: impl Fn(&[&str]) -> bool) -> Option<Unit> {
+    descriptions.split("\n\n").filter(|text| !text.contains("Type=oneshot")).find_map(|text| {
+        let property = |prefix: &str| text.lines().find_map(|line| line.strip_prefix(prefix));
+        let command = property("ExecStart=")?.split_once("argv[]=")?.1.split(" ; ").next()?;
+        let words = Vec::from_iter(command.split_whitespace());
+        let at = words.iter().position(|word| programs.contains(&super::files::name(Path::new(word))))?;
+        property("Id=").filter(|_| fits(&words[at + 1..])).map(|name| Unit(name.to_owned()))
+    })
 }
 
 impl Unit {
@@ -54,7 +68,19 @@ impl Unit {
             || [Unit::START, Unit::STOP].iter().all(|words| read(&mut self.command("-nl", words)).is_ok())
     }
 
-    pub(crate) fn begin_start(&self) -> Result<Child> {
+    /// Begins to start a server through its unit. `spawn` does that if it has none, or the agent may not use it.
+    pub(crate) fn start_or(unit: Option<&Unit>, spawn: impl FnOnce() -> Result<Child>) -> Result<Child> {
+        match unit {
+            Some(unit) if unit.is_manageable() => return unit.begin_start(),
+            Some(Unit(name)) => eprintln!(
+                "warning: the agent may not start {name}, so systemctl does not control this server"
+            ),
+            None => {}
+        }
+        spawn()
+    }
+
+    fn begin_start(&self) -> Result<Child> {
         as_agent(|| self.command("-n", Unit::START).spawn())
             .with_context(|| format!("cannot start {}", self.0))
     }
@@ -65,5 +91,30 @@ impl Unit {
 
     pub(crate) fn has_boot_guard(&self) -> Result<bool> {
         Ok(self.property("ExecStartPre")?.contains("keeper check"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn neither_a_backup_nor_an_exporter_is_the_unit_of_a_server() {
+        let unit = |name, kind, command| {
+            format!("Type={kind}\nExecStart={{ path=/x ; argv[]={command} ; pid=0 }}\nId={name}\n\n")
+        };
+        let all = [
+            unit("mysql-backup", "oneshot", "/usr/sbin/mysqld"),
+            unit("mysql-exporter", "simple", "/usr/bin/mysqld_exporter"),
+            unit("shop", "notify", "/usr/bin/numactl -l /usr/sbin/mysqld --defaults-file=/a"),
+            unit("mysql", "notify", "/usr/sbin/mysqld"),
+        ];
+        let find = |wanted: &[&str]| {
+            super::running(&all.concat(), &["mysqld"], |words| words == wanted)
+                .map(|unit| unit.0)
+                .unwrap_or_default()
+        };
+        assert_eq!(
+            [find(&[]), find(&["--defaults-file=/a"]), find(&["--defaults-file=/b"])],
+            ["mysql", "shop", ""]
+        );
     }
 }

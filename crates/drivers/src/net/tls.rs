@@ -3,12 +3,13 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::{ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
 use serde::Deserialize;
 use tokio_rustls::TlsConnector;
@@ -23,6 +24,9 @@ pub struct Tls {
     ca: Option<String>,
     #[serde(skip)]
     is_unverified: bool,
+    /// The PEM files with the certificate and the key of this client.
+    #[serde(skip)]
+    identity: Option<(String, String)>,
 }
 
 /// Stands in place of a file, for the authorities that the host trusts.
@@ -30,12 +34,18 @@ pub(crate) const HOST_AUTHORITIES: &str = "host";
 
 impl Tls {
     pub(crate) fn trusting(ca: &str) -> Tls {
-        Tls { ca: Some(ca.to_owned()), is_unverified: false }
+        Tls { ca: Some(ca.to_owned()), ..Tls::default() }
+    }
+
+    /// The same with a certificate, unless its name is empty. Without `key`, its file has the key too.
+    pub(crate) fn presenting(self, certificate: &str, key: &str) -> Tls {
+        let key = if key.is_empty() { certificate } else { key };
+        Tls { identity: (!certificate.is_empty()).then(|| (certificate.to_owned(), key.to_owned())), ..self }
     }
 
     /// Encrypts, and believes any server. It only ever stands in for a connection without TLS.
     pub fn unverified() -> Tls {
-        Tls { ca: None, is_unverified: true }
+        Tls { is_unverified: true, ..Tls::default() }
     }
 
     /// An empty `ca` turns TLS off: a step template has a field for the authority, and a plan may leave it empty.
@@ -46,10 +56,19 @@ impl Tls {
 
 /// Does the TLS handshake. No request has been sent yet.
 pub async fn connect(tls: &Tls, host: &str, stream: Stream) -> Result<Stream, String> {
+    handshake(tls, host, stream).await.map_err(|error| error.to_string())
+}
+
+/// The same. A wrong certificate or setting has the kind `InvalidData`.
+pub(crate) async fn handshake(tls: &Tls, host: &str, stream: Stream) -> io::Result<Stream> {
+    let invalid = |text: String| io::Error::new(io::ErrorKind::InvalidData, text);
     let name = ServerName::try_from(host.to_owned());
-    let name = name.map_err(|_| format!("`{host}` cannot be the name in a certificate"))?;
-    let secured = TlsConnector::from(config(tls)?).connect(name, stream).await;
-    Ok(Box::new(secured.map_err(|error| format!("the TLS handshake with {host} failed: {error}"))?))
+    let name = name.map_err(|_| invalid(format!("`{host}` cannot be the name in a certificate")))?;
+    let secured = TlsConnector::from(config(tls).map_err(invalid)?).connect(name, stream).await;
+    let explain = |error: io::Error| {
+        io::Error::new(error.kind(), format!("the TLS handshake with {host} failed: {error}"))
+    };
+    Ok(Box::new(secured.map_err(explain)?))
 }
 
 /// Canaries connect often, and reading the authorities of a host takes long.
@@ -70,7 +89,20 @@ fn config(tls: &Tls) -> Result<Arc<ClientConfig>, String> {
         } else {
             config.with_root_certificates(roots(tls)?)
         };
-        let config = Arc::new(config.with_no_client_auth());
+        let config = Arc::new(match &tls.identity {
+            None => config.with_no_client_auth(),
+            Some((certificate, key)) => {
+                let chain = CertificateDer::pem_file_iter(certificate).and_then(Iterator::collect);
+                let chain = chain
+                    .map_err(|error| format!("the certificate {certificate} cannot be used: {error}"))?;
+                let secret = PrivateKeyDer::from_pem_file(key)
+                    .map_err(|error| format!("the key in {key} cannot be used: {error}"))?;
+                let config = config.with_client_auth_cert(chain, secret);
+                config.map_err(|error| {
+                    format!("the certificate {certificate} cannot be used with the key in {key}: {error}")
+                })?
+            }
+        });
         kept.insert(tls.clone(), (Instant::now(), Arc::clone(&config)));
         Ok(config)
     })

@@ -8,7 +8,8 @@ use std::process::Command;
 use anyhow::{Context, Result};
 use percent_encoding::percent_decode_str;
 
-use super::side::{Address, Side};
+use super::side::Side;
+use crate::call::Address;
 use crate::host::{files, owner, program};
 use crate::net::tls::HOST_AUTHORITIES;
 
@@ -35,13 +36,13 @@ impl Conninfo {
     pub(super) fn of_driver(side: &Side, address: &Address) -> Conninfo {
         let login = Conninfo::default()
             .at(address)
-            .with("user", side.value("user"))
+            .with("user", side.values.get("user"))
             .with("password", &password(side, address));
         let login = login
             .with("keepalives_idle", "10")
             .with("keepalives_interval", "5")
             .with("keepalives_count", "4");
-        let authorities = match side.value("tls") {
+        let authorities = match side.values.get("tls") {
             "" => return login,
             HOST_AUTHORITIES => {
                 HOST_BUNDLES.into_iter().find(|file| Path::new(file).exists()).unwrap_or("system")
@@ -154,7 +155,7 @@ pub(super) fn password(side: &Side, address: &Address) -> String {
     }
     let file = files::read(&owner::account().1.join(".pgpass")).ok().flatten().unwrap_or_default();
     let host = if address.host.starts_with(['/', '@']) { "localhost" } else { &address.host };
-    let wanted = [host, &address.port.to_string(), "postgres", side.value("user")];
+    let wanted = [host, &address.port.to_string(), "postgres", side.values.get("user")];
     file.lines().find_map(|line| password_in(line, wanted)).unwrap_or_default()
 }
 

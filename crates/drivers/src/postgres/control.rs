@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use anyhow::{Context, Result, ensure};
 
 use super::history::parse_lsn;
-use super::session::Settings;
 use super::side::Side;
+use crate::fields::Fields;
 use crate::host::program;
 
 /// The settings in which a standby needs at least the values of its primary.
@@ -29,7 +29,7 @@ pub(super) struct Control {
     pub(super) page_bytes: u64,
     pub(super) can_rewind: bool,
     /// The [`LIMITS`] of the primary, as far as a standby has replayed.
-    pub(super) limits: Settings,
+    pub(super) limits: Fields,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -81,7 +81,7 @@ impl Control {
             segment_bytes: get("Bytes per WAL segment")?.parse()?,
             page_bytes: get("WAL block size")?.parse()?,
             can_rewind: get("wal_log_hints setting")? == "on" || get("Data page checksum version")? != "0",
-            limits: Settings(LIMITS.into_iter().map(limit).collect::<Result<_>>()?),
+            limits: Fields(LIMITS.into_iter().map(limit).collect::<Result<_>>()?),
         };
         let has_sizes = (1 << 20..=1 << 30).contains(&control.segment_bytes)
             && (1 << 10..=1 << 16).contains(&control.page_bytes);
@@ -91,7 +91,7 @@ impl Control {
 }
 
 /// Describes the first limit that a standby does not reach. Its replay pauses there, and a promotion then shuts it down.
-pub(super) fn low_limit(standby: &Settings, primary: &Settings) -> Result<Option<String>> {
+pub(super) fn low_limit(standby: &Fields, primary: &Fields) -> Result<Option<String>> {
     for name in LIMITS {
         let (own, needed) = (standby.number(name)?, primary.number(name)?);
         if own < needed {

@@ -3,26 +3,23 @@
 use std::path::PathBuf;
 
 use anyhow::{Result, ensure};
-use baton_plan::finding::{self, Finding, FindingKind};
+use baton_plan::finding::{Finding, FindingKind};
 use rustix::fs::{Access, access};
 use rustix::io::Errno;
 
 use super::conninfo::Conninfo;
-use super::findings::{self, Server, about};
+use super::findings::{self, Server};
 use super::launcher::Launcher;
 use super::session::{NoLogin, Session};
-use super::side::{Address, Side};
+use super::side::Side;
 use super::slots;
-use crate::call::Outputs;
+use crate::call::Address;
 use crate::exit::one_line;
+use crate::findings::about;
+use crate::host::files;
 use crate::host::unit::{Unit, has_systemd};
-use crate::host::{files, owner};
 
 const PROGRAMS: [&str; 6] = ["postgres", "psql", "pg_ctl", "pg_controldata", "pg_basebackup", "pg_rewind"];
-
-pub(super) fn examine(side: &Side) -> Result<Outputs> {
-    Ok(vec![(finding::OUTPUT, Vec::from_iter(find(side)?.iter().map(Finding::to_string)).join("\n"))])
-}
 
 /// A standby is compared with its primary, so this fails without one, and the earlier findings stand.
 pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
@@ -35,7 +32,7 @@ pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
     all.extend(missing_libraries(&launcher, &session, &own)?);
     all.extend(findings::of_server(side, &own)?);
     if own.is_standby {
-        let address = side.primary()?;
+        let address = side.values.primary()?;
         all.extend(findings::of_copy(side, &own, &read_server(side, &Session::open(side, &address)?)?)?);
         all.extend(unlogged_tables(side, &session)?);
         all.extend(replication(side, &address)?);
@@ -52,7 +49,7 @@ pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
                 ),
             ));
         }
-    } else if let Ok(copy) = side.standby() {
+    } else if let Ok(copy) = side.values.standby() {
         all.extend(replication(side, &copy)?);
     }
     Ok(all)
@@ -63,7 +60,7 @@ fn read_server(side: &Side, session: &Session) -> Result<Server> {
     ensure!(
         settings.get("is_superuser") == "on",
         "{} is no superuser; correct the value user",
-        side.value("user")
+        side.values.get("user")
     );
     Ok(Server { settings, slots: slots::list(session)?, ..session.row(include_str!("sql/examine.sql"))? })
 }
@@ -111,15 +108,7 @@ fn of_host(launcher @ Launcher { side, unit, .. }: &Launcher<'_>) -> Result<Vec<
         format!("it could neither be rebuilt nor copied, because its user cannot read {names} in {side}; move that away")
     }));
     if let Some(unit @ Unit(name)) = unit {
-        if !unit.is_manageable() {
-            all.push(risk(
-                "unit",
-                &format!(
-                    "the user {} may not start and stop {name}; run the agent as root",
-                    owner::account().0
-                ),
-            ));
-        }
+        all.extend(crate::findings::of_unit(unit));
         if !unit.has_boot_guard()? {
             let line = format!(
                 "ExecStartPre=+/usr/bin/baton keeper check {}",

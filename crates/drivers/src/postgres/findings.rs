@@ -8,13 +8,13 @@ use serde::Deserialize;
 use super::config::TARGETS;
 use super::control::{LIMITS, low_limit};
 use super::launcher::is_temporary;
-use super::session::Settings;
 use super::side::Side;
 use super::slots::{AWAITED_SLOTS, PREFIX, Slot};
 use super::synchronous::{Awaited, STANDBY_NAMES};
+use crate::fields::Fields;
+use crate::findings::{about, when};
 
 const VERSIONS: std::ops::RangeInclusive<u64> = 15..=18;
-const MAX_NAMED: usize = 3;
 
 #[derive(Debug, Clone, Deserialize)]
 pub(super) struct Server {
@@ -24,35 +24,16 @@ pub(super) struct Server {
     pub(super) wrong_lines: Vec<String>,
     pub(super) inner_tablespaces: Vec<String>,
     /// The limits that wait for a restart.
-    pub(super) pending: Settings,
+    pub(super) pending: Fields,
     pub(super) senders: u64,
     #[serde(skip)]
-    pub(super) settings: Settings,
+    pub(super) settings: Fields,
     #[serde(skip)]
     pub(super) slots: Vec<Slot>,
 }
 
-/// A finding, if it has any objects. `text` gets the first of their names.
-pub(super) fn about(
-    kind: FindingKind,
-    name: &str,
-    objects: Vec<String>,
-    text: impl FnOnce(&str) -> String,
-) -> Option<Finding> {
-    let names = match objects.len() {
-        0 => return None,
-        1..=MAX_NAMED => objects.join(", "),
-        count => format!("{} and {} more", objects[..MAX_NAMED].join(", "), count - MAX_NAMED),
-    };
-    Some(Finding::new(kind, name, &text(&names)).about(objects))
-}
-
 pub(super) fn libraries(setting: &str) -> Vec<String> {
     setting.split_terminator(',').map(|name| name.trim_matches([' ', '"']).to_owned()).collect()
-}
-
-fn when(applies: bool, kind: FindingKind, name: &str, text: &str) -> Option<Finding> {
-    applies.then(|| Finding::new(kind, name, text))
 }
 
 /// The findings about a server in either role.
@@ -70,7 +51,7 @@ pub(super) fn of_server(side: &Side, own: &Server) -> Result<Vec<Finding>> {
         ))
     };
     let (names, slots) = (settings.intended(STANDBY_NAMES), settings.intended(AWAITED_SLOTS));
-    let waits = side.has("synchronous") || !names.is_empty() || !slots.is_empty();
+    let waits = side.values.has("synchronous") || !names.is_empty() || !slots.is_empty();
     let (version, sides) =
         (settings.number("server_version_num")? / 10_000, side.values.list("sides").len() as u64);
     let foreign_slots =
@@ -151,7 +132,7 @@ pub(super) fn of_copy(side: &Side, own: &Server, primary: &Server) -> Result<Vec
             )
         }),
         when(
-            primary_waits && !waits && !side.has("synchronous"),
+            primary_waits && !waits && !side.values.has("synchronous"),
             Risk,
             "synchronous",
             "as the primary, its commits would wait for no copy, unlike those of the present one; write `synchronous: true` under `with`",

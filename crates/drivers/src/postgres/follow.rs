@@ -25,7 +25,7 @@ use anyhow::{Result, ensure};
 
 pub(super) use self::copy::{base_backup, tablespaces};
 use self::primary::Primary;
-use self::rejoin::{Rejoin, Way};
+use self::rejoin::{Rejoin, RejoinMethod};
 use self::replace::Rebuild;
 pub(super) use self::replace::remove_unfinished_copy;
 use self::save::Saved;
@@ -51,7 +51,7 @@ pub(super) fn follow(side: &Side) -> Result<Outputs> {
     side.require_visible_server()?;
     let primary = &Primary::ask(side).map_err(|error| refusal(format!("{error:#}")))?;
     let launcher = &Launcher::find(side)?;
-    let way = match Rebuild::resume(launcher) {
+    let method = match Rebuild::resume(launcher) {
         Some(rebuild) => {
             // A person may have filled the directory since.
             if let Ok(control) = Control::read(side) {
@@ -66,7 +66,7 @@ pub(super) fn follow(side: &Side) -> Result<Outputs> {
     };
     replace::remove_old_content(side)?;
     primary.release_log();
-    Ok([vec![("how", way.word().to_owned())], save::report(side)?].concat())
+    Ok([vec![("how", method.word().to_owned())], save::report(side)?].concat())
 }
 
 fn require_same_database(side: &Side, primary: &Primary, control: &Control) -> Result<()> {
@@ -80,8 +80,8 @@ fn require_same_database(side: &Side, primary: &Primary, control: &Control) -> R
 }
 
 /// For a side that has data.
-fn rejoin(launcher: &Launcher<'_>, primary: &Primary) -> Result<Way> {
-    let (side, discards_all) = (launcher.side, launcher.side.value("discard") == "all");
+fn rejoin(launcher: &Launcher<'_>, primary: &Primary) -> Result<RejoinMethod> {
+    let (side, discards_all) = (launcher.side, launcher.side.values.get("discard") == "all");
     let own = Stored::read(side)
         .map_err(|error| refusal(format!("{error:#}; correct the path, or empty the directory")))?;
     require_same_database(side, primary, &own.control)?;
@@ -91,33 +91,34 @@ fn rejoin(launcher: &Launcher<'_>, primary: &Primary) -> Result<Way> {
     let is_standby = side.phase()? == Some(Phase::Running) && side.file(STANDBY_SIGNAL).exists();
     if is_standby
         && own.log.history == primary.history
-        && decide(&own)?.way == Way::Follow
+        && decide(&own)?.method == RejoinMethod::Follow
         && Standby::reconnect(launcher, primary)?
     {
-        return Ok(Way::Follow);
+        return Ok(RejoinMethod::Follow);
     }
 
     stop(launcher, primary)?;
     let own = Stored::read(side)?;
-    let Rejoin { way, own_log_from, fork } = decide(&own)?;
+    let Rejoin { method, own_log_from, fork } = decide(&own)?;
     // A copy that has never started has no writes of its own.
     let has_run = !side.file("backup_label").exists();
-    if let Some(fork) = fork.filter(|_| has_run && way != Way::Follow && !discards_all) {
+    if let Some(fork) = fork.filter(|_| has_run && method != RejoinMethod::Follow && !discards_all) {
         late_commits::require_none(side, primary, &own, fork)?;
     }
     let saved = Saved::log(side, &own.log, own_log_from.filter(|_| has_run))?;
     replace::drop_slots(side, primary)?;
     clear_targets(launcher)?;
     let has_archive = launcher.config()?.get("restore_command").is_some();
-    if way == Way::Follow && has_run && (has_archive || primary.has_log(own.end.unwrap_or(0))?) {
+    if method == RejoinMethod::Follow && has_run && (has_archive || primary.has_log(own.end.unwrap_or(0))?) {
         if Standby::configure(launcher, primary)?.start()? {
-            return Ok(Way::Follow);
+            return Ok(RejoinMethod::Follow);
         }
         println!("neither the primary nor the archive has the log that this server needs");
         stop(launcher, primary)?;
     }
-    let rewindable = fork
-        .filter(|fork| has_run && way == Way::Rewind && rewind::is_possible(launcher, primary, &own, *fork));
+    let rewindable = fork.filter(|fork| {
+        has_run && method == RejoinMethod::Rewind && rewind::is_possible(launcher, primary, &own, *fork)
+    });
     replace(launcher, primary, Rebuild::new(launcher, saved), rewindable)
 }
 
@@ -138,16 +139,16 @@ fn replace(
     primary: &Primary,
     rebuild: Rebuild<'_>,
     fork: Option<u64>,
-) -> Result<Way> {
+) -> Result<RejoinMethod> {
     if fork.is_some() || !launcher.side.has_database() || launcher.side.rebuild_marker().is_some() {
         rebuild.mark()?;
     }
-    let way = if fork.is_some_and(|fork| rewind::rewind(&rebuild, primary, fork)) {
-        Way::Rewind
+    let method = if fork.is_some_and(|fork| rewind::rewind(&rebuild, primary, fork)) {
+        RejoinMethod::Rewind
     } else {
-        Way::Copy
+        RejoinMethod::Copy
     };
-    if way == Way::Copy {
+    if method == RejoinMethod::Copy {
         copy::copy(&rebuild, primary)?;
     }
     rebuild.restore_own_files()?;
@@ -159,5 +160,5 @@ fn replace(
         "{} has removed log that the new copy needs; check its disk and max_slot_wal_keep_size",
         primary.session.address
     );
-    Ok(way)
+    Ok(method)
 }

@@ -40,7 +40,7 @@ impl<'a> Launcher<'a> {
         let mut launcher = Launcher::without_systemd(side)?;
         let of_debian = launcher.unit.take();
         if unit::has_systemd() {
-            launcher.unit = find_unit(&unit::describe_all("postgres*.service")?, &side.data).or(of_debian);
+            launcher.unit = find_unit(&unit::describe_all(&["postgres*.service"])?, &side.data).or(of_debian);
         }
         Ok(launcher)
     }
@@ -107,17 +107,9 @@ impl<'a> Launcher<'a> {
 
     fn start_as_it_is(&self, watch: impl FnMut() -> Result<()>) -> Result<()> {
         self.side.remove_stale_locks()?;
-        let starter = match &self.unit {
-            _ if self.side.server()?.is_some() => None,
-            Some(unit) if unit.is_manageable() => Some(unit.begin_start()?),
-            unit => {
-                if let Some(Unit(name)) = unit {
-                    eprintln!(
-                        "warning: the agent may not start {name}, so systemctl does not control this server"
-                    );
-                }
-                Some(self.spawn(&[])?)
-            }
+        let starter = match self.side.server()? {
+            Some(_) => None,
+            None => Some(Unit::start_or(self.unit.as_ref(), || self.spawn(&[]))?),
         };
         self.await_start(starter, watch)
     }

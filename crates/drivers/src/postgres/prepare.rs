@@ -3,33 +3,18 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use baton_plan::finding::{Finding, FindingKind};
 
 use super::examine::{self, is_disk_full};
 use super::session::Session;
 use super::side::Side;
-use crate::exit::{refusal, refuse};
+use crate::exit::refuse;
 use crate::runtime::holds_within;
 
 const PATIENCE: Duration = Duration::from_secs(10);
 
 pub(super) fn prepare(side: &Side) -> Result<()> {
-    let is_goal = side.address()? != side.primary()?;
-    // The findings that the leader has may be a minute old.
-    let findings = examine::find(side).map_err(|error| refusal(format!("{error:#}")))?;
-    // `baton ready` and drills ask about a failover, which a volatile finding does not hold up.
-    let counts = |kind: FindingKind| {
-        if side.is_planned() { kind.refuses_move(is_goal) } else { kind != FindingKind::Volatile }
-    };
-    let refuses = |one: &&Finding| counts(one.kind) && !one.is_accepted(|name| side.value(name));
-    let (refusing, others): (Vec<_>, Vec<_>) = findings.iter().partition(refuses);
-    for finding in others {
-        println!("goes on despite this: {}", finding.text);
-    }
-    if !refusing.is_empty() {
-        refuse!("{}", Vec::from_iter(refusing.into_iter().map(Finding::advice)).join(". Also, "));
-    }
-    if side.is_planned() && !is_goal { catch_up(side) } else { Ok(()) }
+    crate::findings::permit_move(&side.values, examine::find(side))?;
+    if side.values.is_planned() && side.values.is_primary()? { catch_up(side) } else { Ok(()) }
 }
 
 /// Makes the stop of the primary short.
@@ -39,7 +24,7 @@ fn catch_up(side: &Side) -> Result<()> {
             "the disk of {side} is full, so a checkpoint could crash the server; make room, or move with --mode ungraceful"
         );
     }
-    let (primary, standby) = (Session::local(side)??, Session::open(side, &side.standby()?)?);
+    let (primary, standby) = (Session::local(side)??, Session::open(side, &side.values.standby()?)?);
     let reaches = |function: &str| {
         let position = primary.flushed()?;
         holds_within(PATIENCE, || {

@@ -8,11 +8,12 @@ use rustix::process::Signal;
 use super::config::AutoConf;
 use super::control::{Control, State, low_limit};
 use super::launcher::{Launcher, SKIP_ARCHIVE};
-use super::session::{Session, Settings};
+use super::session::Session;
 use super::side::{STANDBY_SIGNAL, Side};
 use super::slots::{self, AWAITED_SLOTS, copy_name};
 use super::synchronous::STANDBY_NAMES;
 use crate::exit::{refusal, refuse};
+use crate::fields::Fields;
 use crate::host::process::Process;
 use crate::host::{files, program};
 use crate::progress::Progress;
@@ -79,15 +80,15 @@ fn keep_log(side: &Side, session: &Session) -> Result<()> {
         .values
         .list("sides")
         .into_iter()
-        .filter(|region| side.names_copies() && *region != side.value("region"));
+        .filter(|region| side.names_copies() && *region != side.values.get("region"));
     others.try_for_each(|region| slots::provide(session, &copy_name(region)))
 }
 
 /// Clients and subscribers would wait for a copy that may never return.
-fn stop_waiting(side: &Side, session: &Session, settings: &Settings) -> Result<()> {
+fn stop_waiting(side: &Side, session: &Session, settings: &Fields) -> Result<()> {
     let mut names = [STANDBY_NAMES, AWAITED_SLOTS]
         .into_iter()
-        .filter(|name| side.has("commit-alone") && !settings.get(name).is_empty());
+        .filter(|name| side.values.has("commit-alone") && !settings.get(name).is_empty());
     names.try_for_each(|name| session.replace_setting(name, "", settings.get(name)))
 }
 

@@ -189,7 +189,7 @@ fn find(own: &Server, primary: &Server) -> String {
         findings::of_copy(&Side::with("/".as_ref(), &[]), own, primary).unwrap(),
     ]
     .concat();
-    Vec::from_iter(all.iter().map(|one| format!("{} {}", one.kind.word(), one.subject()))).join("; ")
+    crate::findings::summary(&all)
 }
 
 #[test]

@@ -11,8 +11,9 @@ use super::control::Control;
 use super::follow::{base_backup, tablespaces};
 use super::launcher::Launcher;
 use super::session::Session;
-use super::side::{Address, STANDBY_SIGNAL, Side, require_plain};
+use super::side::{STANDBY_SIGNAL, Side, require_plain};
 use super::status::Answer;
+use crate::call::Address;
 use crate::call::{Outputs, Values};
 use crate::exit::refuse;
 use crate::host::{files, program};
@@ -21,7 +22,7 @@ use crate::runtime::catch_termination;
 const PORT: u16 = 5432;
 
 pub(super) fn rehearse(side: &Side) -> Result<Outputs> {
-    let scratch = Path::new(side.value("scratch"));
+    let scratch = Path::new(side.values.get("scratch"));
     require_plain(scratch)?;
     catch_termination()?;
     let folder = tempfile::Builder::new()
@@ -46,14 +47,14 @@ fn make_copy(side: &Side, copy: &Side, folder: &Path) -> Result<()> {
     if needed >= free {
         refuse!(
             "the copy needs {needed} MiB in {}, and {free} are free; correct the value scratch",
-            side.value("scratch")
+            side.values.get("scratch")
         );
     }
     let places = spaces
         .iter()
         .filter(|space| space.is_linked())
         .map(|space| (space, folder.join(space.oid.to_string())));
-    program::run(base_backup(side, &side.address()?, &copy.data, places).arg("--no-sync"), |_| Ok(()))
+    program::run(base_backup(side, &side.values.address()?, &copy.data, places).arg("--no-sync"), |_| Ok(()))
 }
 
 fn promote_copy(copy: &Side, folder: &Path) -> Result<u32> {

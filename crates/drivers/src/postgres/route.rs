@@ -6,9 +6,10 @@ use anyhow::{Context, Result, bail, ensure};
 
 use super::conninfo::Conninfo;
 use super::session::Session;
-use super::side::{Address, Side};
+use super::side::Side;
 use super::slots;
 use super::status::Answer;
+use crate::call::Address;
 use crate::runtime::holds_within;
 
 pub(super) fn route(side: &Side) -> Result<()> {
@@ -23,7 +24,7 @@ pub(super) fn route(side: &Side) -> Result<()> {
 fn redirect(side: &Side, primary: &Session, name: &str) -> Result<()> {
     let (host, port) = name.rsplit_once(':').with_context(|| format!("{name} is not HOST:PORT"))?;
     let standby = Session::open(side, &Address { host: host.to_owned(), port: port.parse()? })?;
-    let (old, wanted, address) = (Answer::of(&standby)?, Answer::of(primary)?, side.address()?);
+    let (old, wanted, address) = (Answer::of(&standby)?, Answer::of(primary)?, side.values.address()?);
     ensure!(
         old.is_standby && old.system() == wanted.system() && !old.conninfo.is_empty(),
         "{name} is no streaming standby of this database"

@@ -1,6 +1,5 @@
 //! The processes of a server.
 
-use std::io::{Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -9,8 +8,9 @@ use rustix::process::Signal;
 
 use super::control::{Control, State};
 use super::session::Session;
-use super::side::{Address, Side};
+use super::side::Side;
 use super::wal::segment_start;
+use crate::call::Address;
 use crate::exit::refuse;
 use crate::host::files;
 use crate::host::process::Process;
@@ -20,7 +20,6 @@ const PROGRAMS: [&str; 2] = ["postgres", "postmaster"];
 const PID_FILE: &str = "postmaster.pid";
 /// The server itself kills its processes five seconds after it was told to quit.
 const QUIT_TIME: Duration = Duration::from_secs(8);
-const LOG_TAIL_BYTES: u64 = 16 << 10;
 
 /// The content of `postmaster.pid`, which may be left over from before a boot.
 #[derive(Debug, PartialEq, Eq)]
@@ -182,12 +181,11 @@ impl Side {
     pub(super) fn complaint(&self, log: &Path) -> Option<String> {
         let collected = files::read(&self.file("current_logfiles")).ok().flatten().unwrap_or_default();
         let collected = collected.lines().find_map(|line| Some(self.file(line.strip_prefix("stderr ")?)));
-        collected.as_deref().into_iter().chain([log]).find_map(|path| {
-            let (mut file, mut tail) = (std::fs::File::open(path).ok()?, Vec::new());
-            file.seek(SeekFrom::Start(file.metadata().ok()?.len().saturating_sub(LOG_TAIL_BYTES))).ok()?;
-            file.read_to_end(&mut tail).ok()?;
-            last_complaint(&String::from_utf8_lossy(&tail))
-        })
+        collected
+            .as_deref()
+            .into_iter()
+            .chain([log])
+            .find_map(|path| last_complaint(&files::tail(path).ok()?))
     }
 }
 

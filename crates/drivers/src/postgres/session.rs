@@ -1,6 +1,5 @@
 //! A connection of the driver to a server. Rows arrive as JSON, so each query has a type, and a missing column is an error.
 
-use std::collections::BTreeMap;
 use std::error::Error as _;
 use std::io::{self, ErrorKind};
 use std::time::Duration;
@@ -15,10 +14,12 @@ use tokio_postgres::{Client, Config, SimpleQueryMessage};
 
 use super::conninfo::password;
 use super::server::PidFile;
-use super::side::{Address, Side};
+use super::side::Side;
+use crate::call::Address;
+use crate::fields::Fields;
 use crate::net::postgres::{Encryption, describe_error, open_stream};
 use crate::net::tls::Tls;
-use crate::runtime::{block_on, holds_within};
+use crate::runtime::{block_on, block_while, holds_within};
 
 const LOGIN_TIME: Duration = Duration::from_secs(4);
 const ANSWER_TIME: Duration = Duration::from_secs(30);
@@ -51,20 +52,7 @@ pub(super) enum NoLogin {
     Rejected,
 }
 
-/// The settings of a running server, by name.
-#[derive(Debug, Clone, Default, PartialEq, Eq, serde::Deserialize)]
-pub(super) struct Settings(pub(super) BTreeMap<String, String>);
-
-impl Settings {
-    /// A setting that this version lacks is empty.
-    pub(super) fn get(&self, name: &str) -> &str {
-        self.0.get(name).map_or("", String::as_str)
-    }
-
-    pub(super) fn number(&self, name: &str) -> Result<u64> {
-        self.get(name).parse().with_context(|| format!("the server's {name} is no number"))
-    }
-
+impl Fields {
     /// The value of a setting, also while Baton has suspended it.
     pub(super) fn intended(&self, name: &str) -> &str {
         match self.get(name) {
@@ -84,7 +72,7 @@ impl Session {
         let socket = PidFile::read(side)?.and_then(|file| file.socket);
         match socket.map(|socket| Session::open(side, &socket)) {
             Some(Ok(session)) => Ok(Ok(session)),
-            _ => Ok(Session::open(side, &side.address()?)),
+            _ => Ok(Session::open(side, &side.values.address()?)),
         }
     }
 
@@ -96,7 +84,7 @@ impl Session {
     ) -> Result<Session, LoginError> {
         let mut config = Config::new();
         config
-            .user(side.value("user"))
+            .user(side.values.get("user"))
             .password(password(side, address))
             .dbname(database)
             .application_name("baton")
@@ -108,7 +96,7 @@ impl Session {
                 .and_then(Result::ok)
                 .unwrap_or_else(|| Err((NoLogin::Silent, "it does not answer".into())))
         };
-        let client = match side.value("tls") {
+        let client = match side.values.get("tls") {
             _ if address.host.starts_with(['/', '@']) => attempt(SslMode::Disable, Tls::default()),
             "" => attempt(SslMode::Prefer, Tls::unverified()).or_else(|first| match first.0 {
                 NoLogin::Rejected => attempt(SslMode::Disable, Tls::default()).map_err(|_| first),
@@ -130,17 +118,10 @@ impl Session {
     pub(super) fn run_while(
         &self,
         sql: &str,
-        mut go_on: impl FnMut(Duration) -> Result<()>,
+        go_on: impl FnMut(Duration) -> Result<()>,
     ) -> Result<Vec<String>> {
-        let (mut query, began) = (std::pin::pin!(self.client.simple_query(sql)), std::time::Instant::now());
-        let answer = loop {
-            match block_on(async { timeout(Duration::from_secs(1), &mut query).await })? {
-                Ok(answer) => {
-                    break answer.map_err(|error| anyhow!("{}: {}", self.address, describe_error(&error)))?;
-                }
-                Err(_) => go_on(began.elapsed())?,
-            }
-        };
+        let answer = block_while(self.client.simple_query(sql), go_on)?;
+        let answer = answer.map_err(|error| anyhow!("{}: {}", self.address, describe_error(&error)))?;
         let values = answer.iter().filter_map(|message| match message {
             SimpleQueryMessage::Row(row) => Some(row.get(0).unwrap_or("null").to_owned()),
             _ => None,
@@ -170,7 +151,7 @@ impl Session {
         self.get(&format!("SELECT coalesce(json_agg(answer), '[]') FROM ({sql}) answer"))
     }
 
-    pub(super) fn settings(&self) -> Result<Settings> {
+    pub(super) fn settings(&self) -> Result<Fields> {
         self.get(include_str!("sql/settings.sql"))
     }
 

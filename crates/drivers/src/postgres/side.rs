@@ -6,14 +6,14 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 
 use super::config::Config;
 use crate::call::Values;
 use crate::exit::refuse;
 use crate::host::{files, owner, program};
 
-/// Those of `postgres.yaml` that are neither empty nor false. Registered services rely on them, so they never change.
+/// Those of `postgres.yaml` that are neither empty nor false.
 const DEFAULTS: [(&str, &str); 8] = [
     ("port", "5432"),
     ("user", "postgres"),
@@ -34,18 +34,6 @@ pub(super) struct Side {
     pub(super) bin: PathBuf,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Address {
-    pub(super) host: String,
-    pub(super) port: u16,
-}
-
-impl fmt::Display for Address {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}:{}", self.host, self.port)
-    }
-}
-
 /// It stands for its data directory in messages.
 impl fmt::Display for Side {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -56,14 +44,15 @@ impl fmt::Display for Side {
 impl Side {
     /// Becomes the owner of the server, and finds its places.
     pub(super) fn enter(values: Values) -> Result<Side> {
+        let values = values.with_defaults(&DEFAULTS);
         let mut side = Side {
             data: values.get("data").trim_end_matches('/').into(),
             bin: values.get("bin").into(),
             values,
         };
-        owner::assume(side.value("owner"))?;
-        if side.value("data").is_empty() {
-            side.data = find_data(side.value("port"))?;
+        owner::assume(side.values.get("owner"))?;
+        if side.values.get("data").is_empty() {
+            side.data = find_data(side.values.get("port"))?;
         }
         if fs::read_dir(&side.data).is_err_and(|error| error.kind() == ErrorKind::PermissionDenied) {
             refuse!(
@@ -71,45 +60,12 @@ impl Side {
                 owner::account().0
             );
         }
-        if side.value("bin").is_empty() {
+        if side.values.get("bin").is_empty() {
             side.bin = find_programs(&side.data)?;
         }
         require_plain(&side.data)?;
         require_plain(&side.bin)?;
         Ok(side)
-    }
-
-    pub(super) fn value(&self, name: &str) -> &str {
-        match self.values.get(name) {
-            "" => DEFAULTS.iter().find(|(own, _)| *own == name).map_or("", |(_, default)| default),
-            value => value,
-        }
-    }
-
-    pub(super) fn has(&self, flag: &str) -> bool {
-        self.value(flag) == "true"
-    }
-
-    pub(super) fn is_planned(&self) -> bool {
-        self.values.variable("BATON_MODE") == "graceful" && self.values.variable("BATON_DRILL") != "true"
-    }
-
-    pub(super) fn address(&self) -> Result<Address> {
-        self.address_in("host", "port")
-    }
-
-    pub(super) fn primary(&self) -> Result<Address> {
-        self.address_in("primary-host", "primary-port")
-    }
-
-    /// The other side of a move.
-    pub(super) fn standby(&self) -> Result<Address> {
-        self.address_in("standby-host", "standby-port")
-    }
-
-    fn address_in(&self, host: &str, port: &str) -> Result<Address> {
-        let port = self.value(port).parse().with_context(|| format!("the value {port} is no port"))?;
-        Ok(Address { host: self.value(host).to_owned(), port })
     }
 
     /// Among three or more sides, each copy connects under the name of its region, and with a slot of that name.
@@ -141,7 +97,7 @@ impl Side {
         let beside = format!("{self}.{suffix}");
         [
             beside.clone().into(),
-            Path::new(self.value("scratch")).join(format!("baton{}", beside.replace('/', "-"))),
+            Path::new(self.values.get("scratch")).join(format!("baton{}", beside.replace('/', "-"))),
         ]
     }
 
@@ -203,17 +159,8 @@ fn find_programs(data: &Path) -> Result<PathBuf> {
 impl Side {
     /// The side in west of a pair, with further values.
     pub(super) fn with(data: &Path, more: &[(&str, &str)]) -> Side {
-        let usual = [
-            ("region", "west"),
-            ("sides", "east,west"),
-            ("host", "10.0.2.7"),
-            ("primary-host", "10.0.1.7"),
-            ("primary-port", "5432"),
-        ];
-        let values = usual.iter().chain(more).map(|(name, value)| {
-            (format!("BATON_PARAM_{}", name.to_uppercase().replace('-', "_")), value.to_string())
-        });
-        Side { values: Values(values.collect()), data: data.into(), bin: PathBuf::new() }
+        let values = Values::of_west(&[&[("primary-port", "5432")], more].concat()).with_defaults(&DEFAULTS);
+        Side { values, data: data.into(), bin: PathBuf::new() }
     }
 }
 
@@ -225,21 +172,7 @@ mod tests {
 
     #[test]
     fn the_defaults_are_those_of_the_file_format() {
-        let sides = "[{region: east, agent: e1, host: 10.0.1.7}, {region: west, agent: w1, host: 10.0.2.7}]";
-        let source = format!(
-            "{{apiVersion: baton/v1, kind: Service, metadata: {{name: shop}}, spec: {{uses: postgres, sides: {sides}}}}}"
-        );
-        let Ok(baton_plan::Automation::Service(service)) =
-            baton_plan::check_automation(&source, baton_plan::builtin())
-        else {
-            panic!("no service")
-        };
-        let side = Side::with(Path::new("/"), &[]);
-        for (name, value) in
-            service.managed.unwrap().sides[1].values.iter().filter(|(name, _)| *name != "client-user")
-        {
-            assert_eq!(side.value(name), value.replace("false", ""), "{name}");
-        }
+        crate::call::assert_defaults("postgres", &DEFAULTS);
     }
 
     #[test]

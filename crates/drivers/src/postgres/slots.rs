@@ -59,7 +59,7 @@ impl Slot {
 
 /// Drops the slots of Baton's that hold too much log.
 pub(super) fn limit(side: &Side, session: &Session) -> Result<()> {
-    let keep_bytes = session.get(&format!("pg_size_bytes({})", literal(side.value("keep-log"))))?;
+    let keep_bytes = session.get(&format!("pg_size_bytes({})", literal(side.values.get("keep-log"))))?;
     let (regions, free_bytes) = (side.values.list("sides"), files::free_bytes(&side.file("pg_wal"))?);
     for slot in list(session)?.iter().filter(|slot| slot.must_go(&regions, keep_bytes, free_bytes)) {
         if let Some(reader) = slot.reader {

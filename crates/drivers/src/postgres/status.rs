@@ -8,10 +8,11 @@ use super::history::History;
 use super::launcher::Launcher;
 use super::server::Phase;
 use super::session::{NoLogin, Session};
-use super::side::{Address, STANDBY_SIGNAL, Side};
+use super::side::{STANDBY_SIGNAL, Side};
 use super::slots::{self, copy_name};
 use super::stored::{Stored, find_log};
 use super::synchronous::Waiting;
+use crate::call::Address;
 use crate::call::Outputs;
 use crate::exit::refuse;
 
@@ -68,8 +69,11 @@ impl Answer {
         if let Some(source) = self.source.as_ref().filter(|_| !side.names_copies()) {
             return Some(source.host.clone());
         }
-        let (primary, login, name) =
-            (side.primary().ok()?, Conninfo::parse(&self.conninfo).ok()?, copy_name(side.value("region")));
+        let (primary, login, name) = (
+            side.values.primary().ok()?,
+            Conninfo::parse(&self.conninfo).ok()?,
+            copy_name(side.values.get("region")),
+        );
         let has_name = login.get("application_name") == Some(&name) || !side.names_copies();
         let streams = self
             .source
@@ -111,7 +115,7 @@ pub(super) fn status(side: &Side) -> Result<Outputs> {
     match side.phase()? {
         None => {
             side.require_visible_server()?;
-            let address = side.address()?;
+            let address = side.values.address()?;
             if Session::finds_server(side, &address) && side.server()?.is_none() {
                 refuse!("a server answers at {address}, but none runs in {side}; correct the value data");
             }
@@ -156,7 +160,7 @@ fn of_unreachable(side: &Side) -> Result<Outputs> {
     if Launcher::without_systemd(side)?.config()?.targets().next().is_some() {
         refuse!(
             "only the server of {side} knows how far its restore has come, and it takes no login; let the user {} use its Unix socket",
-            side.value("user")
+            side.values.get("user")
         );
     }
     Ok([of_files(side, "standby")?, vec![("follows", side.is_receiving().to_string())]].concat())
@@ -176,7 +180,7 @@ fn of_running(side: &Side, session: &Session) -> Result<Outputs> {
         outputs.extend(answer.followed(side).map(|host| ("follows", host)));
     } else if !answer.awaited.is_empty() {
         outputs.extend(Waiting::of(session)?.outputs(side, &answer.awaited));
-    } else if answer.has_awaited || side.has("synchronous") {
+    } else if answer.has_awaited || side.values.has("synchronous") {
         outputs.push(("commits", "alone".into()));
     }
     // No other verb runs while a side is away, or during a pause.

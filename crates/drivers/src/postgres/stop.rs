@@ -23,13 +23,13 @@ pub(super) fn stop(side: &Side) -> Result<Outputs> {
     }
     files::touch(&side.file(STANDBY_SIGNAL))?;
     // A server that continued later would commit what its clients had sent before the fence.
-    let socket = server.as_ref().and_then(|file| file.socket.as_ref()).filter(|_| !side.is_planned());
+    let socket = server.as_ref().and_then(|file| file.socket.as_ref()).filter(|_| !side.values.is_planned());
     if socket
         .is_some_and(|socket| Session::open(side, socket).is_err_and(|error| error.kind == NoLogin::Silent))
     {
         side.kill()?;
     }
-    launcher.shut_down_keeping_log(if side.is_planned() {
+    launcher.shut_down_keeping_log(if side.values.is_planned() {
         Duration::MAX
     } else {
         Duration::from_secs(10)

@@ -80,7 +80,8 @@ impl Waiting {
         let is_unique =
             self.receivers.iter().filter(|one| one.name.eq_ignore_ascii_case(&only.name)).count() == 1;
         let is_plain = !only.name.is_empty() && !only.name.contains(['"', ',', '*']);
-        (is_unique && is_plain && side.value("standbys").is_empty()).then(|| format!("\"{}\"", only.name))
+        (is_unique && is_plain && side.values.get("standbys").is_empty())
+            .then(|| format!("\"{}\"", only.name))
     }
 
     /// The word for `status`. `alone` asks for `synchronize`. `None` if a commit may miss all sides.
@@ -89,8 +90,8 @@ impl Waiting {
         let is_blocked = !self.confirming().any(|one| one.answers || !self.has_late_commit);
         let fitting = Vec::from_iter(self.receivers.iter().filter(|one| one.fits));
         let has_stranger = fitting.iter().any(|one| !one.is_standby);
-        let is_only_copy = fitting.len() <= 1 && side.value("standbys").is_empty();
-        if is_blocked && side.has("commit-alone") {
+        let is_only_copy = fitting.len() <= 1 && side.values.get("standbys").is_empty();
+        if is_blocked && side.values.has("commit-alone") {
             Some("blocked")
         } else if side.names_copies() && !has_regions
             || has_stranger && setting == ANYBODY && self.only_standby(side).is_some()
@@ -106,7 +107,7 @@ impl Waiting {
             Vec::from_iter(Awaited::parse(setting).regions().map(|regions| ("awaits", regions.join(","))));
         match self.commits(side, setting) {
             Some(word) => outputs.push(("commits", word.into())),
-            None if !side.has("synchronous") || !side.value("standbys").is_empty() => {}
+            None if !side.values.has("synchronous") || !side.values.get("standbys").is_empty() => {}
             None if self.applies_to_all => {
                 let names = Vec::from_iter(self.receivers.iter().filter(|one| one.fits).map(|one| one.name.as_str())).join(", ");
                 outputs.push(("warning", format!("a commit may miss the copy, because a receiver that is no side fits {STANDBY_NAMES}; name only the sides there. These fit: {names}")));
@@ -132,7 +133,7 @@ pub(super) fn synchronize(side: &Side) -> Result<()> {
     let settings = session.settings()?;
     let mut wanted =
         intended(settings.get(STANDBY_NAMES), settings.get(&format!("baton.{STANDBY_NAMES}"))).to_owned();
-    if side.value("commits") == "alone" {
+    if side.values.get("commits") == "alone" {
         println!("commits do not wait for {wanted}");
         return session.replace_setting(STANDBY_NAMES, "", &wanted);
     }
@@ -152,7 +153,7 @@ pub(super) fn synchronize(side: &Side) -> Result<()> {
     if !holds_within(Duration::from_secs(3), || {
         Ok(Waiting::of(&session)?.confirming().count() >= Awaited::parse(&names).count)
     })? {
-        if side.has("commit-alone") || settings.get(STANDBY_NAMES).is_empty() {
+        if side.values.has("commit-alone") || settings.get(STANDBY_NAMES).is_empty() {
             session.replace_setting(STANDBY_NAMES, "", &wanted)?;
         }
         bail!(

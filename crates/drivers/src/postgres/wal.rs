@@ -48,7 +48,7 @@ fn array<const N: usize>(bytes: &[u8], at: usize) -> Option<[u8; N]> {
     bytes.get(at..)?.first_chunk().copied()
 }
 
-fn word(bytes: &[u8], at: usize) -> Option<u32> {
+fn read_u32(bytes: &[u8], at: usize) -> Option<u32> {
     array(bytes, at).map(u32::from_ne_bytes)
 }
 
@@ -134,10 +134,10 @@ impl Log {
                 // After a crash, the server overwrites the rest of an incomplete record.
                 bytes.clear();
             } else if bytes.is_empty() {
-                at += (word(&page, 16).unwrap_or(0) as usize).next_multiple_of(ALIGNMENT as usize);
+                at += (read_u32(&page, 16).unwrap_or(0) as usize).next_multiple_of(ALIGNMENT as usize);
             }
             while at < page.len() {
-                let length = word(&bytes, 0).or(word(&page, at)).unwrap_or(0) as usize;
+                let length = read_u32(&bytes, 0).or(read_u32(&page, at)).unwrap_or(0) as usize;
                 if length < RECORD_HEADER {
                     break 'pages;
                 }
@@ -169,7 +169,7 @@ impl Record {
     fn is_whole(&self) -> bool {
         let sum =
             crc32c::crc32c_append(crc32c::crc32c(&self.bytes[RECORD_HEADER..]), &self.bytes[..CHECKSUM_AT]);
-        word(&self.bytes, CHECKSUM_AT) == Some(sum)
+        read_u32(&self.bytes, CHECKSUM_AT) == Some(sum)
     }
 
     fn kind(&self, operation_bits: u8) -> (u8, u8) {
@@ -177,7 +177,7 @@ impl Record {
     }
 
     pub(super) fn transaction(&self) -> u32 {
-        word(&self.bytes, 4).unwrap_or(0)
+        read_u32(&self.bytes, 4).unwrap_or(0)
     }
 
     pub(super) fn commit(&self) -> Result<Option<Commit>> {
@@ -185,7 +185,7 @@ impl Record {
             return Ok(None);
         }
         let commit = self.main_data().and_then(|data| {
-            let flags = if self.bytes[16] & HAS_FLAGS == 0 { 0 } else { word(data, 8)? };
+            let flags = if self.bytes[16] & HAS_FLAGS == 0 { 0 } else { read_u32(data, 8)? };
             Some(Commit {
                 unix_ms: i64::from_ne_bytes(array(data, 0)?) / 1000 + EPOCH_MS,
                 changes_catalogue: flags & HAS_INVALIDATIONS != 0,
@@ -209,8 +209,8 @@ impl Record {
     /// Whether it changes a row in this file of this database. The header of its first block names them after an optional image's.
     pub(super) fn changes_table(&self, (database, file): (u32, u32)) -> bool {
         let names_it = |at: usize| {
-            word(&self.bytes, RECORD_HEADER + at) == Some(database)
-                && word(&self.bytes, RECORD_HEADER + at + 4) == Some(file)
+            read_u32(&self.bytes, RECORD_HEADER + at) == Some(database)
+                && read_u32(&self.bytes, RECORD_HEADER + at + 4) == Some(file)
         };
         self.kind(0).0 == HEAP && [8, 13, 15].into_iter().any(names_it)
     }

@@ -104,7 +104,7 @@ fn able_agents<'a>(term: &LeaderTerm, state: &'a State) -> BTreeMap<&'a str, Vec
     agents
 }
 
-/// An agent of another region whose canary succeeds, and the query with which it logs in to a copy. A command cannot be told not to write.
+/// An agent of another region whose canary succeeds, and the query with which it logs in to a copy. A user's command cannot be told not to write.
 pub(super) fn login_query(
     term: &LeaderTerm,
     state: &State,
@@ -112,10 +112,10 @@ pub(super) fn login_query(
     region: &str,
 ) -> Option<(String, Query)> {
     let (service, record) = state.service(name)?;
-    let request = &service.canary.as_deref()?.request;
-    if record.wanted_sides().contains(&region)
-        || !matches!(request.command, baton_plan::plan::Command::Native(_))
-    {
+    let canary @ Canary { request, .. } = service.canary.as_deref()?;
+    let can_only_connect =
+        canary.is_sent_by_driver() || matches!(request.command, baton_plan::plan::Command::Native(_));
+    if record.wanted_sides().contains(&region) || !can_only_connect {
         return None;
     }
     let fails = |sender: &str| {
@@ -129,7 +129,7 @@ pub(super) fn login_query(
     let query = Query::new(&request.command, Purpose::Connect, request.timeout_ms, |text| {
         text.render(&ParamScope(&params))
     });
-    Some((agent.to_owned(), query.ok()?))
+    Some((agent.to_owned(), query.ok()?.with_params(params)))
 }
 
 fn encode_service(state: &State, name: &str, sender: &str) -> Option<api::Canary> {

@@ -107,10 +107,16 @@ impl SideQuestion {
             let value = |name: &str| {
                 copy.and_then(|region| service.file.side(region)).map_or("", |side| side.value(name))
             };
+            let ports =
+                Vec::from_iter(service.protected_ports(&self.region).map(|port| port.to_string())).join(",");
             self.query(
                 service,
                 service.file.examine.as_ref()?,
-                &[("standby-host", value("host")), ("standby-port", value("port"))],
+                &[
+                    ("standby-host", value("host")),
+                    ("standby-port", value("port")),
+                    ("protected-ports", &ports),
+                ],
             )
         })?;
         let (answer, login) =

@@ -9,13 +9,14 @@ use anyhow::{Context, Result, ensure};
 use serde::Deserialize;
 
 use super::primary::Primary;
-use super::replace::{NEW, Place, Rebuild};
+use super::replace::{NEW, Rebuild, ServerDirectory};
+use crate::call::Address;
 use crate::host::{files, program};
 use crate::postgres::config::AutoConf;
 use crate::postgres::conninfo::Conninfo;
 use crate::postgres::control::Control;
 use crate::postgres::session::Session;
-use crate::postgres::side::{Address, Side};
+use crate::postgres::side::Side;
 use crate::postgres::wal::segment_start;
 use crate::progress::Progress;
 
@@ -47,12 +48,12 @@ pub(in crate::postgres) fn base_backup<'a>(
     side: &Side,
     source: &Address,
     into: &Path,
-    places: impl Iterator<Item = (&'a Tablespace, PathBuf)>,
+    directories: impl Iterator<Item = (&'a Tablespace, PathBuf)>,
 ) -> Command {
     let mut command = Conninfo::of_driver(side, source).program(side, "pg_basebackup", "-d");
     command.args(["-w", "--checkpoint=fast", "-D"]).arg(into);
-    command.args(side.value("copy-rate").strip_suffix('B').map(|rate| format!("--max-rate={rate}")));
-    for (space, path) in places {
+    command.args(side.values.get("copy-rate").strip_suffix('B').map(|rate| format!("--max-rate={rate}")));
+    for (space, path) in directories {
         command
             .arg("-T")
             .arg([&*space.path, &path.to_string_lossy()].map(|path| path.replace('=', "\\=")).join("="));
@@ -64,9 +65,9 @@ pub(in crate::postgres) fn base_backup<'a>(
 pub(super) fn pgbackrest_flags(side: &Side) -> Option<Vec<String>> {
     let flag = |name: &str, value: &str| (!value.is_empty()).then(|| format!("--{name}={value}"));
     Some(
-        [flag("stanza", side.value("pgbackrest"))?]
+        [flag("stanza", side.values.get("pgbackrest"))?]
             .into_iter()
-            .chain(flag("config", side.value("pgbackrest-config")))
+            .chain(flag("config", side.values.get("pgbackrest-config")))
             .collect(),
     )
 }
@@ -75,15 +76,15 @@ struct Transfer<'a> {
     rebuild: &'a Rebuild<'a>,
     primary: &'a Primary,
     spaces: Vec<Tablespace>,
-    data: Place,
-    log: Place,
-    linked: Vec<Place>,
+    data: ServerDirectory,
+    log: ServerDirectory,
+    linked: Vec<ServerDirectory>,
 }
 
 pub(super) fn copy(rebuild: &Rebuild<'_>, primary: &Primary) -> Result<()> {
     let (side, spaces) = (rebuild.side, tablespaces(&primary.session)?);
-    let whole = |path: PathBuf| Place { path, prefix: String::new(), tablespace: None };
-    let linked = spaces.iter().filter(|space| space.is_linked()).map(|space| Place {
+    let whole = |path: PathBuf| ServerDirectory { path, prefix: String::new(), tablespace: None };
+    let linked = spaces.iter().filter(|space| space.is_linked()).map(|space| ServerDirectory {
         path: rebuild.own_tablespace(space.oid).unwrap_or_else(|| space.path.clone().into()),
         prefix: format!("PG_{}_", primary.major),
         tablespace: Some(space.oid),
@@ -101,49 +102,54 @@ pub(super) fn copy(rebuild: &Rebuild<'_>, primary: &Primary) -> Result<()> {
         transfer.fetch()?;
         rebuild.note_copied()?;
     }
-    transfer.places().filter(|place| place.path.exists()).try_for_each(|place| rebuild.swap(place))?;
+    transfer
+        .directories()
+        .filter(|directory| directory.path.exists())
+        .try_for_each(|directory| rebuild.swap(directory))?;
     // A new disk gets the settings of the primary, but not its name.
     AutoConf::edit(side, |file| _ = file.remove(|name, _| name == "primary_conninfo"))
 }
 
 impl Transfer<'_> {
-    fn places(&self) -> impl Iterator<Item = &Place> {
+    fn directories(&self) -> impl Iterator<Item = &ServerDirectory> {
         [&self.data, &self.log].into_iter().chain(&self.linked)
     }
 
     fn make_room(&self) -> Result<()> {
-        self.places().try_for_each(|place| self.rebuild.make_room(place))
+        self.directories().try_for_each(|directory| self.rebuild.make_room(directory))
     }
 
     fn fetch(&self) -> Result<()> {
         let side = self.rebuild.side;
-        for place in &self.linked {
+        for directory in &self.linked {
             let (path, is_own) = (
-                place.path.display(),
-                place.tablespace.and_then(|oid| self.rebuild.own_tablespace(oid)).is_some(),
+                directory.path.display(),
+                directory.tablespace.and_then(|oid| self.rebuild.own_tablespace(oid)).is_some(),
             );
             ensure!(
-                !place.path.starts_with(&side.data),
+                !directory.path.starts_with(&side.data),
                 "the tablespace {path} is inside the data directory; move it out, or copy the server by hand"
             );
             ensure!(
-                is_own || place.old_content()?.is_empty(),
+                is_own || directory.old_content()?.is_empty(),
                 "the tablespace {path} has files that may belong to another server; move them away"
             );
         }
-        self.places().try_for_each(|place| files::make_directory(&place.path))?;
+        self.directories().try_for_each(|directory| files::make_directory(&directory.path))?;
         self.make_room()?;
-        for place in [&self.data].into_iter().chain(&self.linked) {
-            let own =
-                self.spaces.iter().filter(|space| space.is_linked().then_some(space.oid) == place.tablespace);
+        for directory in [&self.data].into_iter().chain(&self.linked) {
+            let own = self
+                .spaces
+                .iter()
+                .filter(|space| space.is_linked().then_some(space.oid) == directory.tablespace);
             let (needed, free) = (
                 own.map(|space| space.bytes).sum::<u64>().div_ceil(1 << 20),
-                files::free_bytes(&place.path)? >> 20,
+                files::free_bytes(&directory.path)? >> 20,
             );
             ensure!(
                 free > needed,
                 "the copy needs {needed} MiB in {}, and {free} are free; make room, or give the service with: {{delete: first}}",
-                place.path.display()
+                directory.path.display()
             );
         }
         // A backup that has not led to a standby will not at the second time.
@@ -167,12 +173,12 @@ impl Transfer<'_> {
 
     fn copy_primary(&self) -> Result<()> {
         let (side, log) = (self.rebuild.side, self.log.path.join(NEW));
-        let places = self
+        let directories = self
             .spaces
             .iter()
             .filter(|space| space.is_linked())
-            .zip(self.linked.iter().map(|place| place.path.join(NEW)));
-        let mut command = base_backup(side, &self.primary.session.address, &side.file(NEW), places);
+            .zip(self.linked.iter().map(|directory| directory.path.join(NEW)));
+        let mut command = base_backup(side, &self.primary.session.address, &side.file(NEW), directories);
         self.watch(command.arg("--waldir").arg(&log), "copying the primary", || {
             // The newest file may be incomplete, and its first record may begin in the one before.
             let received = files::list(&log)?
@@ -185,7 +191,7 @@ impl Transfer<'_> {
 
     fn restore_backup(&self, flags: Vec<String>) -> Result<()> {
         let (side, mut command) = (self.rebuild.side, program::command("pgbackrest"));
-        self.places().try_for_each(|place| files::make_directory(&place.path.join(NEW)))?;
+        self.directories().try_for_each(|directory| files::make_directory(&directory.path.join(NEW)))?;
         command
             .args(flags)
             .arg(format!("--pg1-path={}", side.file(NEW).display()))
@@ -193,8 +199,8 @@ impl Transfer<'_> {
         // Any other tablespace of the backup would be written to its old place.
         let others = self.log.path.join(NEW).join("tablespaces");
         command.arg(format!("--tablespace-map-all={}", others.display()));
-        command.args(self.linked.iter().filter_map(|place| {
-            Some(format!("--tablespace-map={}={}", place.tablespace?, place.path.join(NEW).display()))
+        command.args(self.linked.iter().filter_map(|directory| {
+            Some(format!("--tablespace-map={}={}", directory.tablespace?, directory.path.join(NEW).display()))
         }));
         // The archive has the log of this time.
         self.watch(command.arg("restore"), "restoring the backup", || self.primary.session.flushed())?;
@@ -216,7 +222,7 @@ impl Transfer<'_> {
                 let done = [&self.data]
                     .into_iter()
                     .chain(&self.linked)
-                    .map(|place| files::used_bytes(&place.path.join(NEW)))
+                    .map(|directory| files::used_bytes(&directory.path.join(NEW)))
                     .sum();
                 progress.report(done, text);
                 due = Instant::now()

@@ -43,7 +43,7 @@ pub(super) fn require_none(side: &Side, primary: &Primary, own: &Stored, fork: u
         Ok(Late { count, .. }) => format!("{side} has {count} commits from after the promotion"),
         Err(error) => format!("{side} may have commits from after the promotion: {error:#}"),
     };
-    let (service, region) = (side.values.variable("BATON_SERVICE"), side.value("region"));
+    let (service, region) = (side.values.variable("BATON_SERVICE"), side.values.get("region"));
     Err(own_commits(format!("{problem}; to discard them, run: baton service discard {service} {region}")))
 }
 
@@ -61,7 +61,7 @@ fn promotion_ms(primary: &Primary, fork: u64) -> Result<i64> {
 
 fn canary_table(side: &Side, primary: &Primary) -> Result<(u32, u32)> {
     let sql = "SELECT ARRAY[oid, pg_relation_filenode('public.baton_canary')]::bigint[] FROM pg_database WHERE datname = current_database()";
-    Session::open_database(side, &primary.session.address, side.value("database"))?.get(sql)
+    Session::open_database(side, &primary.session.address, side.values.get("database"))?.get(sql)
 }
 
 fn find(

@@ -2,10 +2,11 @@
 
 use anyhow::{Context, Result, ensure};
 
+use crate::fields::Fields;
 use crate::host::{files, program};
 use crate::postgres::conninfo::Conninfo;
 use crate::postgres::history::{History, format_lsn};
-use crate::postgres::session::{Session, Settings, literal};
+use crate::postgres::session::{Session, literal};
 use crate::postgres::side::Side;
 use crate::postgres::slots::PREFIX;
 use crate::postgres::status::Answer;
@@ -16,7 +17,7 @@ const OWN_SLOT: &str = "pg_replication_slots WHERE active_pid = pg_backend_pid()
 
 pub(super) struct Primary {
     pub(super) session: Session,
-    pub(super) settings: Settings,
+    pub(super) settings: Fields,
     pub(super) system: u64,
     pub(super) history: History,
     pub(super) history_file: Option<String>,
@@ -28,7 +29,7 @@ pub(super) struct Primary {
 
 impl Primary {
     pub(super) fn ask(side: &Side) -> Result<Primary> {
-        let address = side.primary()?;
+        let address = side.values.primary()?;
         let session = Session::open(side, &address)?;
         session.run(STAY_CONNECTED)?;
         let (answer, settings) = (Answer::of(&session)?, session.settings()?);
@@ -98,7 +99,7 @@ impl Primary {
 }
 
 fn hold_log(side: &Side) -> Result<Session> {
-    let holder = Session::open(side, &side.primary()?)?;
+    let holder = Session::open(side, &side.values.primary()?)?;
     holder.run(&format!("{STAY_CONNECTED}; SELECT pg_create_physical_replication_slot('{PREFIX}copy_' || pg_backend_pid(), true, true)"))?;
     Ok(holder)
 }

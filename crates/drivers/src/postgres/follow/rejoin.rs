@@ -5,18 +5,18 @@ use crate::postgres::history::History;
 use crate::postgres::stored::Stored;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Way {
+pub(super) enum RejoinMethod {
     Follow,
     Rewind,
     Copy,
 }
 
-impl Way {
+impl RejoinMethod {
     pub(super) fn word(self) -> &'static str {
         match self {
-            Way::Follow => "follow",
-            Way::Rewind => "rewind",
-            Way::Copy => "copy",
+            RejoinMethod::Follow => "follow",
+            RejoinMethod::Rewind => "rewind",
+            RejoinMethod::Copy => "copy",
         }
     }
 }
@@ -24,7 +24,7 @@ impl Way {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Rejoin {
     /// The cheapest way that is safe. A copy replaces one that does not work.
-    pub(super) way: Way,
+    pub(super) method: RejoinMethod,
     /// Where the two histories part.
     pub(super) fork: Option<u64>,
     /// The server's log from here on may exist nowhere else.
@@ -49,7 +49,7 @@ impl Rejoin {
             State::InProduction | State::Changing => false,
         };
         if can_follow {
-            return Rejoin { way: Way::Follow, fork, own_log_from: None };
+            return Rejoin { method: RejoinMethod::Follow, fork, own_log_from: None };
         }
         // A primary whose log ends before the fork has lost data, and its later writes lie before the fork too.
         let has_gone_back =
@@ -58,7 +58,11 @@ impl Rejoin {
         let can_rewind =
             control.can_rewind && end.is_some() && !has_gone_back && log.history.timeline != primary.timeline;
         let own_log_from = Some(fork.filter(|_| !has_gone_back).unwrap_or(0));
-        Rejoin { way: if can_rewind { Way::Rewind } else { Way::Copy }, fork, own_log_from }
+        Rejoin {
+            method: if can_rewind { RejoinMethod::Rewind } else { RejoinMethod::Copy },
+            fork,
+            own_log_from,
+        }
     }
 }
 
@@ -81,8 +85,8 @@ mod tests {
 
     #[test]
     fn a_server_follows_only_if_the_primary_has_all_of_its_log() {
+        use RejoinMethod::*;
         use State::*;
-        use Way::*;
         let (old, same, twin, later) = ((1, ""), (2, "1 0/5"), (2, "1 0/4"), (3, "1 0/5\n2 0/7"));
         let primary = History::parse(same.0, same.1).unwrap();
         for (story, own, discards_all, expected) in [
@@ -127,10 +131,10 @@ mod tests {
             ("a promotion by hand", server(ShutDown, later, Some(8)), true, (Rewind, Some(7))),
         ] {
             let rejoin = Rejoin::decide(&own, &primary, 9, discards_all);
-            assert_eq!((rejoin.way, rejoin.own_log_from), expected, "{story}");
+            assert_eq!((rejoin.method, rejoin.own_log_from), expected, "{story}");
         }
         let mut without_hints = server(ShutDown, old, Some(6));
         without_hints.control.can_rewind = false;
-        assert_eq!(Rejoin::decide(&without_hints, &primary, 9, false).way, Copy);
+        assert_eq!(Rejoin::decide(&without_hints, &primary, 9, false).method, Copy);
     }
 }

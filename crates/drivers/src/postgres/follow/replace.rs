@@ -8,6 +8,7 @@ use anyhow::{Context, Result};
 
 use super::primary::Primary;
 use super::save::{self, Saved, make_own_directory, own_entries, place_beside};
+use crate::host::discard::remove;
 use crate::host::files;
 use crate::host::owner::{as_agent, owns};
 use crate::postgres::launcher::Launcher;
@@ -33,18 +34,11 @@ pub(super) struct Rebuild<'a> {
 }
 
 /// A directory of the server.
-pub(super) struct Place {
+pub(super) struct ServerDirectory {
     pub(super) path: PathBuf,
     /// Servers of other versions may share a tablespace. The entries of this server begin so.
     pub(super) prefix: String,
     pub(super) tablespace: Option<u32>,
-}
-
-fn remove(path: &Path) -> Result<()> {
-    if path.is_symlink() || !path.is_dir() {
-        return files::unlink(path);
-    }
-    fs::remove_dir_all(path).with_context(|| format!("cannot remove {}", path.display()))
 }
 
 fn clear(directory: &Path, is_it: impl Fn(&str) -> bool) -> Result<()> {
@@ -66,7 +60,7 @@ fn empty_draft(marker: &Path) -> Result<PathBuf> {
     Ok(draft)
 }
 
-impl Place {
+impl ServerDirectory {
     pub(super) fn old_content(&self) -> Result<Vec<PathBuf>> {
         let is_old = |name: &str| {
             name.starts_with(&self.prefix)
@@ -130,12 +124,12 @@ impl<'a> Rebuild<'a> {
     }
 
     /// Removes an unfinished copy, and the old content too if the file gives that up.
-    pub(super) fn make_room(&self, place: &Place) -> Result<()> {
+    pub(super) fn make_room(&self, directory: &ServerDirectory) -> Result<()> {
         files::unlink(&self.marker.join(COPIED))?;
-        remove(&place.path.join(NEW))?;
-        if self.side.value("delete") == "first" {
+        remove(&directory.path.join(NEW))?;
+        if self.side.values.get("delete") == "first" {
             self.mark()?;
-            place.old_content()?.iter().try_for_each(|entry| remove(entry))?;
+            directory.old_content()?.iter().try_for_each(|entry| remove(entry))?;
         }
         Ok(())
     }
@@ -156,9 +150,9 @@ impl<'a> Rebuild<'a> {
     }
 
     /// Moves the old content aside, and the new one into its place.
-    pub(super) fn swap(&self, place: &Place) -> Result<()> {
+    pub(super) fn swap(&self, directory: &ServerDirectory) -> Result<()> {
         let [new, arriving, old] =
-            [NEW, ARRIVING, &format!("{OLD}content")].map(|name| place.path.join(name));
+            [NEW, ARRIVING, &format!("{OLD}content")].map(|name| directory.path.join(name));
         let move_all = |entries: Vec<PathBuf>, to: &Path| {
             for entry in entries {
                 fs::rename(&entry, files::within(to, &entry))
@@ -168,17 +162,17 @@ impl<'a> Rebuild<'a> {
         };
         if new.exists() {
             // Copies that never start would otherwise fill the disk.
-            clear(&place.path, |name| name.starts_with(OLD) || name == ARRIVING)?;
+            clear(&directory.path, |name| name.starts_with(OLD) || name == ARRIVING)?;
             files::make_directory(&old)?;
-            move_all(place.old_content()?, &old)?;
+            move_all(directory.old_content()?, &old)?;
             files::rename(&new, &arriving)?;
         }
-        move_all(files::list(&arriving)?, &place.path)?;
+        move_all(files::list(&arriving)?, &directory.path)?;
         remove(&arriving)?;
-        if let Some(oid) = place.tablespace {
+        if let Some(oid) = directory.tablespace {
             let link = self.side.file(LINKS).join(oid.to_string());
             files::unlink(&link)?;
-            symlink(&place.path, &link)?;
+            symlink(&directory.path, &link)?;
             files::sync(&self.side.file(LINKS))?;
         }
         Ok(())
@@ -216,9 +210,9 @@ pub(in crate::postgres) fn remove_unfinished_copy(side: &Side) -> Result<()> {
 }
 
 fn clear_places(side: &Side, is_it: fn(&str) -> bool) -> Result<()> {
-    let mut places =
+    let mut directories =
         files::list(&side.file(LINKS))?.into_iter().chain([side.file("pg_wal"), side.data.clone()]);
-    places.try_for_each(|place| clear(&place, is_it))
+    directories.try_for_each(|directory| clear(&directory, is_it))
 }
 
 /// Drops the slots of a stopped server that would hold its log forever: Baton's, logical ones, and those whose readers have left.

@@ -60,7 +60,7 @@ impl<'a> Standby<'a> {
     }
 
     pub(super) fn configure(launcher: &'a Launcher<'a>, primary: &'a Primary) -> Result<Standby<'a>> {
-        let (side, region) = (launcher.side, launcher.side.value("region"));
+        let (side, region) = (launcher.side, launcher.side.values.get("region"));
         clear_targets(launcher)?;
         // These can only have come with the primary's settings, or from this server's time as one.
         AutoConf::edit(side, |file| {
@@ -219,15 +219,15 @@ fn awaited_slot(primary: &Primary) -> Option<&str> {
 fn settings_for_start(launcher: &Launcher<'_>, primary: &Primary) -> Result<Vec<(&'static str, String)>> {
     let (side, mut changes) = (launcher.side, Vec::new());
     // A copy onto an empty disk has the primary's settings.
-    if launcher.setting("port")? != side.value("port") {
-        changes.push(("port", side.value("port").to_owned()));
+    if launcher.setting("port")? != side.values.get("port") {
+        changes.push(("port", side.values.get("port").to_owned()));
     }
     let (addresses, host) = (launcher.setting("listen_addresses")?, primary.session.address.host.as_str());
     let listed = Vec::from_iter(addresses.split(',').map(str::trim));
-    if listed.contains(&host) && !listed.contains(&side.value("host")) {
+    if listed.contains(&host) && !listed.contains(&side.values.get("host")) {
         changes.push((
             "listen_addresses",
-            Vec::from_iter(listed.iter().map(|one| if *one == host { side.value("host") } else { one }))
+            Vec::from_iter(listed.iter().map(|one| if *one == host { side.values.get("host") } else { one }))
                 .join(","),
         ));
     }
@@ -255,7 +255,7 @@ fn choose_login(
     own: Conninfo,
     of_primary: Conninfo,
 ) -> Result<Conninfo> {
-    let (address, user) = (&primary.session.address, side.value("user"));
+    let (address, user) = (&primary.session.address, side.values.get("user"));
     let working = |login: Conninfo| {
         (login != Conninfo::default())
             .then(|| login.at(address))
@@ -310,7 +310,7 @@ fn choose_slot(launcher: &Launcher<'_>, primary: &Primary) -> Result<String> {
     Ok(match awaited_slot(primary).filter(is_free) {
         Some(name) => name.to_owned(),
         None if own.starts_with(slots::PREFIX) || own.is_empty() && needs_slot => {
-            copy_name(launcher.side.value("region"))
+            copy_name(launcher.side.values.get("region"))
         }
         None => own,
     })

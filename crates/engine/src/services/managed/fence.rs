@@ -29,6 +29,12 @@ impl<'a> ManagedService<'a> {
             .is_some_and(|(lease, side)| lease.keeper(side).is_some() && !lease.has_fault(side))
     }
 
+    /// The ports that the keeper of a side closes. A keeper that is not heard has none.
+    pub fn protected_ports(&self, region: &str) -> impl Iterator<Item = u16> {
+        let keeper = self.lease_of(region).and_then(|(lease, side)| lease.keeper(side));
+        keeper.into_iter().flat_map(|keeper| &keeper.protected).map(|address| address.port())
+    }
+
     /// Whether the host of a side is on, and its keeper is not heard.
     pub fn lacks_only_keeper(&self, region: &str) -> bool {
         self.has_agent(region) && !self.has_keeper(region)

@@ -14,9 +14,10 @@ pub(super) fn usable_form(
     let Automation::Service(service) = &new else { return Ok(new) };
     let Some(file) = service.managed.as_ref().filter(|file| file.examine.is_some()) else { return Ok(new) };
     let name = &service.about.name;
-    let old = Vec::from_iter(
-        file.sides.iter().map(|side| &side.agent).filter(|agent| old_agents.contains(agent)).cloned(),
-    );
+    // Any agent may be chosen to send the canary.
+    let needs_all = service.canary.as_ref().is_some_and(|canary| canary.is_sent_by_driver());
+    let is_needed = |agent: &&String| needs_all || file.sides.iter().any(|side| side.agent == **agent);
+    let old = Vec::from_iter(old_agents.iter().filter(is_needed).cloned());
     let remedy = if !old.is_empty() {
         format!("upgrade the agents {}", old.join(", "))
     } else if !state.rules().records_findings() {

@@ -10,10 +10,10 @@ use crate::nearest::is_same;
 use crate::plan::Param;
 
 const DRIVERS: [(&str, &str); 4] = [
-    ("postgres", include_str!(concat!(env!("OUT_DIR"), "/drivers/postgres.yaml"))),
-    ("redis", include_str!(concat!(env!("OUT_DIR"), "/drivers/redis.yaml"))),
-    ("mysql", include_str!(concat!(env!("OUT_DIR"), "/drivers/mysql.yaml"))),
-    ("haproxy", include_str!(concat!(env!("OUT_DIR"), "/drivers/haproxy.yaml"))),
+    ("postgres", include_str!("../../../../drivers/postgres.yaml")),
+    ("redis", include_str!("../../../../drivers/redis.yaml")),
+    ("mysql", include_str!("../../../../drivers/mysql.yaml")),
+    ("haproxy", include_str!("../../../../drivers/haproxy.yaml")),
 ];
 
 /// The values with the canary's login. If both are empty, they take those of the driver's own login.

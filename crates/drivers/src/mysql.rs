@@ -1,0 +1,56 @@
+//! The driver `mysql`.
+//!
+//! | question | file |
+//! |---|---|
+//! | Where is the server, and how does it start? | `side`, `launcher` |
+//! | How does the driver ask a server? | `session`; the canary uses the `connection` below it |
+//! | Which role, lineage and transactions does a server have? | `state`, `promotion`, `gtid` |
+//! | Has a replica written data of its own? Has a primary reused its numbers? | `ledger`, `binlog` |
+//! | Which sessions hold a server up? | `clients` |
+//! | Which commits wait for a copy? | `synchronous` |
+//! | What would hurt in a move? | `examine`; `findings` decides, and `settings.txt` classes all settings |
+//! | How does the primary change? | `switch`: the verbs `prepare`, `stop` and `promote` |
+//! | How does a side become a copy? | `follow`, and its folder |
+
+mod binlog;
+mod clients;
+mod connection;
+mod examine;
+mod findings;
+mod follow;
+mod gtid;
+mod launcher;
+mod ledger;
+mod promotion;
+#[cfg(test)]
+mod recorded;
+mod session;
+mod side;
+mod state;
+mod status;
+mod switch;
+mod synchronous;
+
+use anyhow::Result;
+
+pub(crate) use self::connection::Connection;
+use self::launcher::Launcher;
+use self::side::Side;
+use crate::call::{Outputs, Values};
+use crate::exit::refuse;
+
+pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
+    let side = &Side::find(values)?;
+    match verb {
+        "status" => return status::status(side),
+        "examine" => return examine::find(side).map(crate::findings::outputs),
+        "start" => Launcher::find(side)?.start()?,
+        "follow" => follow::follow(side)?,
+        "prepare" => switch::prepare(side)?,
+        "stop" => switch::stop(side)?,
+        "promote" => switch::promote(side)?,
+        "synchronize" => synchronous::synchronize(side)?,
+        _ => refuse!("the driver mysql has no command {verb:?}; upgrade this agent"),
+    }
+    Ok(Outputs::new())
+}

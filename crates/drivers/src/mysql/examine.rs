@@ -1,0 +1,97 @@
+//! The verb `examine`. It collects facts, and changes nothing.
+
+use std::path::Path;
+
+use anyhow::Result;
+use baton_plan::finding::Finding;
+use baton_plan::finding::FindingKind::{Risk, Unfit};
+
+use super::findings::{self, Server};
+use super::launcher::Launcher;
+use super::session::Session;
+use super::side::Side;
+use crate::exit::refuse;
+use crate::failure::{Cause, has_cause};
+use crate::findings::{of_unit, require_accepted, when};
+use crate::host::daemon::Daemon;
+use crate::host::{files, owner, unit};
+
+const MIN_VERSION: [u16; 3] = [8, 0, 17];
+const MIN_FREE_BYTES: u64 = 16 << 20;
+/// A server with very many tables needs seconds to list them.
+const PATIENCE_S: u64 = 20;
+
+/// A copy is compared with its primary, so this fails without one, and the earlier findings stand.
+pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
+    let (values, session) = (&side.values, &mut Session::local(side)?.waiting(PATIENCE_S));
+    let own = read_server(session)?;
+    let mut all = of_setup(side, &own)?;
+    all.extend(findings::of_server(values, &own));
+    all.extend(findings::of_grants(values, &session.column("SHOW GRANTS")?));
+    all.extend(of_host(side, own.settings.get("datadir").as_ref())?);
+    if !values.is_primary()? {
+        let primary = read_server(&mut Session::remote(side, &values.primary()?)?.waiting(PATIENCE_S))?;
+        all.extend(findings::of_copy(&own, &primary)?);
+        all.extend(
+            findings::clone_obstacle(values, &own, &primary)?
+                .map(|text| Finding::new(Risk, "clone", &format!("it could not get a new copy: {text}"))),
+        );
+    } else if let Ok(copy) = values.standby()
+        && let Err(error) = Session::remote(side, &copy)
+        && has_cause(&error, &[Cause::Refused])
+    {
+        all.push(Finding::new(Risk, "replication", &format!("it could not follow after a move: {error:#}")));
+    }
+    Ok(all)
+}
+
+/// Refuses a server that Baton would harm by taking it over.
+pub(super) fn require_setup(side: &Side, session: &mut Session) -> Result<()> {
+    require_accepted(&side.values, &of_setup(side, &read_server(session)?)?)
+}
+
+pub(super) fn read_server(session: &mut Session) -> Result<Server> {
+    let mut settings = session.show("SHOW GLOBAL VARIABLES")?;
+    if settings.get("version").contains("MariaDB") || settings.version("version")? < MIN_VERSION {
+        refuse!("the server has version {}, and Baton needs MySQL 8.0.17 or later", settings.get("version"));
+    }
+    settings.0.append(&mut session.log_status()?.0);
+    Ok(Server::new(settings, session.rows(include_str!("examine.sql"))?))
+}
+
+fn of_setup(side: &Side, own: &Server) -> Result<Vec<Finding>> {
+    let data = own.settings.get("datadir");
+    let text = format!(
+        "the user {} cannot write to {data}; run the agent as root, or as the user of the server",
+        owner::account().0
+    );
+    let mut all = findings::of_setup(&side.values, own)?;
+    all.extend(when(!files::is_writable(data.as_ref()), Unfit, "datadir", &text));
+    Ok(all)
+}
+
+pub(super) fn is_disk_full(data: &Path) -> Result<bool> {
+    Ok(files::free_bytes(data)? < MIN_FREE_BYTES)
+}
+
+fn of_host(side: &Side, data: &Path) -> Result<impl Iterator<Item = Finding>> {
+    let scratch = side.values.get("scratch");
+    let unit = if unit::has_systemd() { Launcher::find(side)?.unit()? } else { None };
+    let all = [
+        when(
+            is_disk_full(data)?,
+            Unfit,
+            "disk",
+            &format!("the disk of {} is full; make room", data.display()),
+        ),
+        when(
+            !files::is_writable(scratch.as_ref()),
+            Risk,
+            "scratch",
+            &format!("it could not save discarded transactions in {scratch}; correct the value scratch"),
+        ),
+        side.program("mysqld").err().map(|error| Finding::new(Risk, "programs", &error.to_string())),
+        unit.as_ref().and_then(of_unit),
+    ];
+    Ok(all.into_iter().flatten())
+}

@@ -1,0 +1,255 @@
+//! Decides which settings and objects of a server would hurt in a move. `settings.txt` classes all settings that could.
+
+use anyhow::Result;
+use baton_plan::finding::Finding;
+use baton_plan::finding::FindingKind::{Incomplete, Risk, Unfit, Volatile};
+
+use super::connection::PASSWORD;
+use crate::call::Values;
+use crate::fields::Fields;
+use crate::findings::{Listener, Rule, about, of_differences, of_listeners, of_rules, when};
+
+const MAX_PASSWORD_BYTES: usize = 32;
+const SETUP: [Rule<'_>; 5] = [
+    ("gtid_mode", "ON", "Baton cannot compare the sides"),
+    ("performance_schema", "ON", "Baton cannot see the replication"),
+    ("log_bin", "ON", "it cannot feed a copy"),
+    ("log_replica_updates", "ON", "it could not feed the other copies after a move"),
+    ("persisted_globals_load", "ON", "it would take writes after a restart"),
+];
+const WRITING: [Rule<'_>; 4] = [
+    ("innodb_read_only", "OFF", "it takes no writes"),
+    ("innodb_force_recovery", "0", "it takes no writes"),
+    ("transaction_read_only", "OFF", "it takes no writes"),
+    ("offline_mode", "OFF", "it takes no clients"),
+];
+const APPLYING: [Rule<'_>; 2] = [
+    ("replica_skip_errors", "OFF", "as a copy it passes over rows that it cannot apply"),
+    ("replica_exec_mode", "STRICT", "as a copy it passes over rows that it cannot apply"),
+];
+const LOGGING: [Rule<'_>; 3] = [
+    ("sync_binlog", "1", "its data and its log can differ after a power cut"),
+    ("innodb_flush_log_at_trx_commit", "1", "its data and its log can differ after a power cut"),
+    ("binlog_error_action", "ABORT_SERVER", "it would go on without its log after an error"),
+];
+const SEEN_BY_CLIENTS: [&str; 4] = ["sql_mode", "time_zone", "transaction_isolation", "event_scheduler"];
+const EQUAL_FOR_CLONE: [&str; 5] = [
+    "character_set_server",
+    "collation_server",
+    "innodb_page_size",
+    "lower_case_table_names",
+    "version_compile_machine",
+];
+const PRIVILEGES: [&str; 13] = [
+    "SELECT",
+    "INSERT",
+    "UPDATE",
+    "CREATE",
+    "DROP",
+    "EVENT",
+    "RELOAD",
+    "PROCESS",
+    "REPLICATION SLAVE",
+    "SUPER",
+    "PERSIST_RO_VARIABLES_ADMIN",
+    "BACKUP_ADMIN",
+    "CLONE_ADMIN",
+];
+
+#[derive(Debug, Clone)]
+pub(super) struct Server {
+    /// With the filters of its binary log.
+    pub(super) settings: Fields,
+    /// The rows of `examine.sql`.
+    objects: Vec<Fields>,
+}
+
+impl Server {
+    /// Gives the settings of an older server their present names too.
+    pub(super) fn new(mut settings: Fields, objects: Vec<Fields>) -> Server {
+        for (name, value) in settings.0.clone() {
+            settings.0.entry(name.replace("slave", "replica").replace("master", "source")).or_insert(value);
+        }
+        Server { settings, objects }
+    }
+
+    fn names(&self, kind: &str) -> Vec<String> {
+        self.objects
+            .iter()
+            .filter(|row| row.get("kind") == kind)
+            .map(|row| row.get("name").to_owned())
+            .collect()
+    }
+
+    /// A clone would leave these empty.
+    pub(super) fn uncloned_tables(&self) -> Option<Finding> {
+        about(Unfit, "engines", self.names("uncloned-table"), |names| {
+            format!("a clone would leave {names} empty, because of its engine; convert it to InnoDB")
+        })
+    }
+
+    fn log_filters(&self) -> Vec<String> {
+        ["binlog_do_db", "binlog_ignore_db"]
+            .into_iter()
+            .filter(|name| !self.settings.get(name).is_empty())
+            .map(str::to_owned)
+            .collect()
+    }
+}
+
+/// The findings with which Baton does not take a server over.
+pub(super) fn of_setup(values: &Values, own: &Server) -> Result<Vec<Finding>> {
+    let (settings, port, is_synchronous) = (&own.settings, values.get("port"), values.has("synchronous"));
+    let has_old_plugins = settings.version("version")? < [8, 0, 26]
+        || ["master", "slave"]
+            .iter()
+            .any(|role| !settings.get(&format!("rpl_semi_sync_{role}_enabled")).is_empty());
+    let others = [
+        when(
+            settings.get("port") != port,
+            Unfit,
+            "port",
+            &format!(
+                "the server has the port {}, and the side has {port}; correct the value port or socket",
+                settings.get("port")
+            ),
+        ),
+        when(
+            values.variable(PASSWORD).len() > MAX_PASSWORD_BYTES,
+            Unfit,
+            "password",
+            "the password has more than 32 bytes, which MySQL does not accept for replication; shorten it",
+        ),
+        when(
+            !is_synchronous && settings.get("rpl_semi_sync_source_enabled") == "ON",
+            Unfit,
+            "synchronous",
+            "the server has semi-synchronous replication; give the service `with: {synchronous: true}`, or turn that off",
+        ),
+        when(
+            is_synchronous && has_old_plugins,
+            Unfit,
+            "synchronous",
+            "synchronous commit needs MySQL 8.0.26, and the plugins semisync_source and semisync_replica in place of the older ones",
+        ),
+        about(Unfit, "channels", own.names("channel"), |names| {
+            format!("a failover would leave the replication channels {names} behind; remove them")
+        }),
+        when(
+            !own.names("delay").is_empty(),
+            Unfit,
+            "delay",
+            "the server is a delayed replica, which cannot take over in time; set SOURCE_DELAY to 0",
+        ),
+    ];
+    Ok(of_rules(Unfit, settings, &SETUP).into_iter().chain(others.into_iter().flatten()).collect())
+}
+
+/// The other findings about a server in either role.
+pub(super) fn of_server(values: &Values, own: &Server) -> Vec<Finding> {
+    let settings = &own.settings;
+    let listeners = [("mysqlx_port", "mysqlx_bind_address"), ("admin_port", "admin_address")].map(
+        |(setting, addresses)| Listener {
+            setting,
+            port: settings.get(setting),
+            addresses: settings.get(addresses),
+        },
+    );
+    let others = [
+        own.uncloned_tables(),
+        when(
+            settings.get("binlog_format") == "STATEMENT",
+            Risk,
+            "binlog_format",
+            "a statement can give its copies other rows; set binlog_format to ROW",
+        ),
+    ];
+    let all = [
+        of_rules(Unfit, settings, &WRITING),
+        of_rules(Risk, settings, &LOGGING),
+        of_listeners(values, &listeners),
+    ];
+    all.into_iter().flatten().chain(others.into_iter().flatten()).collect()
+}
+
+/// `grants` are the lines of `SHOW GRANTS`.
+pub(super) fn of_grants(values: &Values, grants: &[String]) -> Option<Finding> {
+    let global =
+        grants.iter().filter_map(|line| Some(line.strip_prefix("GRANT ")?.split_once(" ON *.* TO ")?.0));
+    let granted = Vec::from_iter(global.flat_map(|list| list.split(',')).map(str::trim));
+    let missing = PRIVILEGES.into_iter().filter(|name| !granted.contains(name));
+    about(Risk, "privileges", missing.map(str::to_owned).collect(), |names| {
+        format!(
+            "the user {} lacks {names}, so a move or a new copy may fail; use GRANT ALL ON *.*",
+            values.get("user")
+        )
+    })
+}
+
+pub(super) fn of_copy(own: &Server, primary: &Server) -> Result<Vec<Finding>> {
+    let settings = &own.settings;
+    let filters = std::collections::BTreeSet::from_iter(
+        [own.names("filter"), own.log_filters(), primary.log_filters()].concat(),
+    );
+    let users = own.names("user");
+    let others = [
+        about(Incomplete, "filters", filters.into_iter().collect(), |names| {
+            format!(
+                "the replication filters {names} keep writes from the copy; remove them on all sides, and give this side a new copy"
+            )
+        }),
+        when(
+            settings.get("replica_type_conversions").contains("ALL_LOSSY"),
+            Incomplete,
+            "replica_type_conversions",
+            "the copy may shorten values; remove ALL_LOSSY from replica_type_conversions",
+        ),
+        about(Volatile, "memory-tables", primary.names("memory-table"), |names| {
+            format!(
+                "a copy that has restarted lacks the rows of the MEMORY tables {names}; convert them to InnoDB"
+            )
+        }),
+        about(
+            Unfit,
+            "users",
+            primary.names("user").into_iter().filter(|name| !users.contains(name)).collect(),
+            |names| {
+                format!(
+                    "the users {names} can log in only on the primary; create them here with sql_log_bin = 0"
+                )
+            },
+        ),
+        of_differences(
+            settings,
+            &primary.settings,
+            &SEEN_BY_CLIENTS,
+            &["max_connections", "max_allowed_packet"],
+        )?,
+    ];
+    Ok(of_rules(Incomplete, settings, &APPLYING).into_iter().chain(others.into_iter().flatten()).collect())
+}
+
+/// Why MySQL would refuse a clone of the primary, with the remedy.
+pub(super) fn clone_obstacle(values: &Values, own: &Server, primary: &Server) -> Result<Option<String>> {
+    const MIN_PACKET_BYTES: u64 = 2 << 20;
+    let (own, primary) = (&own.settings, &primary.settings);
+    let (version, of_primary) = (own.version("version")?, primary.version("version")?);
+    let compared = if version.min(of_primary) < [8, 0, 37] { 3 } else { 2 };
+    Ok(if values.get("primary-host").contains(':') {
+        Some("MySQL takes no IPv6 address for a clone; give each side a name as its host".to_owned())
+    } else if version[..compared] != of_primary[..compared] {
+        Some(format!(
+            "MySQL {} takes no clone of {}; give both servers the same version",
+            own.get("version"),
+            primary.get("version")
+        ))
+    } else if own.number("max_allowed_packet")?.min(primary.number("max_allowed_packet")?) < MIN_PACKET_BYTES
+    {
+        Some("a clone needs a max_allowed_packet of 2M on both servers; raise it".to_owned())
+    } else {
+        let differing = EQUAL_FOR_CLONE.iter().find(|name| own.get(name) != primary.get(name));
+        differing.map(|name| {
+            format!("a clone needs the same {name} on both servers; give this side {}", primary.get(name))
+        })
+    })
+}

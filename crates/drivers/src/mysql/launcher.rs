@@ -1,0 +1,187 @@
+//! Finds, creates and starts a server that need not answer.
+
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+
+use anyhow::{Context, Result};
+
+use super::session::Session;
+use super::side::Side;
+use crate::exit::refuse;
+use crate::fields::Fields;
+use crate::host::daemon::Daemon;
+use crate::host::owner::{self, as_owner_of};
+use crate::host::process::Process;
+use crate::host::unit::{self, Unit};
+use crate::host::{discard, files, program};
+
+/// It exists while Baton creates a database. The server ignores names that begin with a dot.
+const CREATING: &str = ".baton.creating";
+/// The servers of packages have one of these built in.
+const USUAL_SOCKETS: [&str; 3] = ["/run/mysqld/mysqld.sock", "/var/lib/mysql/mysql.sock", "/tmp/mysql.sock"];
+
+pub(super) struct Launcher<'a> {
+    side: &'a Side,
+    /// Those that its files would give it at a start.
+    options: Fields,
+    data: PathBuf,
+}
+
+fn mysqld(side: &Side, config: &str) -> Result<Command> {
+    let mut server = side.program("mysqld")?;
+    server.args((!config.is_empty()).then(|| format!("--defaults-file={config}")));
+    Ok(server)
+}
+
+fn read_options(side: &Side, config: &str) -> Result<Fields> {
+    Ok(parse_options(&program::read(mysqld(side, config)?.arg("--print-defaults"))?))
+}
+
+pub(super) fn parse_options(printed: &str) -> Fields {
+    let words = printed.lines().skip(1).flat_map(|line| line.trim_start_matches("--").split(" --"));
+    let pairs =
+        [("datadir", "/var/lib/mysql")].into_iter().chain(words.filter_map(|word| word.split_once('=')));
+    Fields(pairs.map(|(name, value)| (name.replace('-', "_"), value.trim().to_owned())).collect())
+}
+
+impl<'a> Launcher<'a> {
+    /// Files that cannot be read must not hide a server that runs, or one that has stopped.
+    pub(super) fn find(side: &'a Side) -> Result<Launcher<'a>> {
+        let options = read_options(side, side.values.get("config")).unwrap_or_default();
+        let lock = files::read(&side.socket.with_added_extension("lock"))?;
+        let named = lock
+            .and_then(|text| text.trim().parse().ok())
+            .map(Process)
+            .filter(|process| process.name() == "mysqld");
+        // After a boot, the id may belong to another server.
+        let is_listening = || std::os::unix::net::UnixStream::connect(&side.socket).is_ok();
+        let data = match named.and_then(Process::directory) {
+            Some(directory)
+                if !files::is_same(&directory, options.get("datadir").as_ref()) && is_listening() =>
+            {
+                directory
+            }
+            _ if names_socket(side, &options) => options.get("datadir").into(),
+            // The usual files belong to another server, which Baton must neither kill nor start.
+            _ => PathBuf::new(),
+        };
+        Ok(Launcher { side, options, data })
+    }
+
+    pub(super) fn require_own_files(&self) -> Result<()> {
+        let config = self.side.values.get("config");
+        if !names_socket(self.side, &read_options(self.side, config)?) {
+            let file = if config.is_empty() { "my.cnf" } else { config };
+            refuse!(
+                "{file} starts no server with the socket {}; correct the value config",
+                self.side.socket.display()
+            );
+        }
+        Ok(())
+    }
+
+    pub(super) fn start(&self) -> Result<()> {
+        self.bring_up(|| {
+            self.require_own_files()?;
+            // The unit of a package would make a new database, which takes writes.
+            if !self.data.join("mysql.ibd").exists() {
+                refuse!(
+                    "{} has no database, or the user {} cannot read it",
+                    self.data.display(),
+                    owner::account().0
+                );
+            }
+            Ok(())
+        })
+    }
+
+    /// Creates a database in an empty directory, because only a running server can take a clone.
+    pub(super) fn create_if_empty(&self) -> Result<()> {
+        let (data, marker) = (&self.data, self.data.join(CREATING));
+        let content = || {
+            files::list(data)
+                .map(|all| Vec::from_iter(all.into_iter().filter(|path| !files::name(path).starts_with('.'))))
+        };
+        if !data.is_dir() || !self.processes().is_empty() || !marker.exists() && !content()?.is_empty() {
+            return Ok(());
+        }
+        as_owner_of(data, || {
+            // A person may have filled the directory since the attempt that was killed.
+            if !content()?.is_empty() {
+                println!(
+                    "the earlier content is now in {}",
+                    discard::set_aside(data, ".baton.discarded-", &content()?)?.display()
+                );
+            }
+            files::touch(&marker)?;
+            let created = program::run(self.server()?.arg("--initialize-insecure"), |_| Ok(()));
+            if created.is_err() {
+                // The directory was empty, so all of this comes from the program that has just failed.
+                content()?.iter().try_for_each(|path| discard::remove(path))?;
+            }
+            files::unlink(&marker).and(created)
+        })
+        .with_context(|| format!("cannot create a database in {}; {}", data.display(), self.complaint()))
+    }
+
+    fn server(&self) -> Result<Command> {
+        let mut server = mysqld(self.side, self.side.values.get("config"))?;
+        server.arg(format!("--user={}", owner::account().0)).stdout(Stdio::null());
+        Ok(server)
+    }
+}
+
+/// Whether these options start the server of this side.
+fn names_socket(side: &Side, options: &Fields) -> bool {
+    let plain = |path: &str| PathBuf::from(path.replace("/var/run/", "/run/"));
+    let is_own = |path: &str| {
+        plain(path) == plain(&side.socket.to_string_lossy()) || files::is_same(path.as_ref(), &side.socket)
+    };
+    match options.get("socket") {
+        "" => USUAL_SOCKETS.into_iter().any(is_own),
+        named => is_own(named),
+    }
+}
+
+impl Daemon for Launcher<'_> {
+    const PROGRAMS: &'static [&'static str] = &["mysqld"];
+
+    fn data(&self) -> &Path {
+        &self.data
+    }
+
+    fn socket(&self) -> &Path {
+        &self.side.socket
+    }
+
+    fn log(&self) -> PathBuf {
+        self.data.join(self.options.get("log_error"))
+    }
+
+    /// The unit of a package names no file, so the data directory of each unit's files decides.
+    fn unit(&self) -> Result<Option<Unit>> {
+        let has_data = |words: &[&str]| {
+            let option = |prefix: &str| words.iter().find_map(|word| word.strip_prefix(prefix));
+            let options =
+                read_options(self.side, option("--defaults-file=").unwrap_or_default()).unwrap_or_default();
+            let data = option("--datadir=").unwrap_or(options.get("datadir"));
+            option("--defaults-group-suffix").is_none() && files::is_same(data.as_ref(), &self.data)
+        };
+        Ok(unit::running(&unit::describe_all(&["mysql*.service"])?, &["mysqld", "mysqld_safe"], has_data))
+    }
+
+    fn spawn(&self) -> Result<Child> {
+        self.server()?.arg("--daemonize").spawn().context("cannot run mysqld")
+    }
+
+    fn probe(&self) -> Result<()> {
+        Session::local(self.side).map(drop)
+    }
+
+    fn pick_complaint(log: &str) -> Option<&str> {
+        const STARTING: [&str; 2] = ["MY-010116", "MY-013169"];
+        let since_start =
+            log.lines().rev().take_while(|line| !STARTING.iter().any(|code| line.contains(code)));
+        since_start.filter_map(|line| Some(line.split_once("[ERROR] ")?.1)).last()
+    }
+}

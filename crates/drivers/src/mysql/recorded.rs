@@ -1,0 +1,218 @@
+//! Tests with the real answers of the oldest and the newest server. `recorded/record` makes them.
+
+use super::binlog::Scan;
+use super::findings::{self, Server};
+use super::follow::surplus::Surplus;
+use super::gtid::tests::{set, spell};
+use super::launcher::parse_options;
+use super::ledger::Ledger;
+use super::promotion::Promotion;
+use super::side::DEFAULTS;
+use super::state::State;
+use super::synchronous::{Commits, SemiSync};
+use crate::call::Values;
+use crate::fields::Fields;
+use crate::findings::summary;
+
+const VERSIONS: [u32; 2] = [8, 9];
+
+fn text(version: u32, name: &str) -> String {
+    std::fs::read_to_string(format!("{}/src/mysql/recorded/{version}/{name}", env!("CARGO_MANIFEST_DIR")))
+        .unwrap()
+}
+
+fn rows(version: u32, name: &str) -> Vec<Fields> {
+    let text = text(version, &format!("{name}.tsv"));
+    let (names, rows) = text.split_once('\n').unwrap();
+    let value = |text: &str| text.replace("NULL", "").replace(r"\n", "\n");
+    rows.lines()
+        .map(|row| Fields(names.split('\t').map(str::to_lowercase).zip(row.split('\t').map(value)).collect()))
+        .collect()
+}
+
+/// `promotion` has the form of its file. The primary is in east, and the other servers are in west.
+fn state(version: u32, name: &str, promotion: &str, changes: &str) -> State {
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join(crate::lineage::FILE), spell(promotion) + "\n").unwrap();
+    State::parse(
+        Promotion::kept(folder.path()).unwrap().unwrap(),
+        &rows(version, name).remove(0).with(&spell(changes)),
+    )
+    .unwrap()
+}
+
+fn server(version: u32, changes: &str) -> Server {
+    let settings =
+        Fields::default().with(&text(version, "settings.tsv").replace('\t', "=").replace('\n', "; "));
+    let changes = if version == 8 { &changes.replace("replica", "slave") } else { changes };
+    Server::new(settings.with(changes), vec![Fields::default().with(changes)])
+}
+
+#[test]
+fn the_defaults_are_those_of_the_file_format() {
+    crate::call::assert_defaults("mysql", &DEFAULTS);
+}
+
+#[test]
+fn the_role_and_the_position_follow_from_one_answer() {
+    for version in VERSIONS {
+        for (story, name, changes, expected) in [
+            ("a primary", "primary", "", (true, 3)),
+            ("a commit is under way", "primary", "owned=E:4#9", (true, 4)),
+            ("a primary has restarted", "primary", "read_only=1", (false, 3)),
+            ("a replica is not read-only yet", "replica", "", (false, 3)),
+            ("a replica is promoted by hand", "replica", "applier=OFF; receiver=OFF", (true, 3)),
+            (
+                "a backup has stopped the applier",
+                "replica",
+                "read_only=1; applier=OFF; received=E:1-9",
+                (false, 9),
+            ),
+            ("neither own writes nor a log that fails count", "failed", "read_only=1", (false, 3)),
+        ] {
+            let state = state(version, name, "shop/1|E|E:1", changes);
+            assert_eq!((state.is_primary(), state.position()), expected, "{version}: {story}");
+        }
+        for wrong in ["applier=AUS", "executed=many", "read_only="] {
+            assert!(
+                State::parse(Promotion::default(), &rows(version, "replica").remove(0).with(wrong)).is_err()
+            );
+        }
+    }
+}
+
+#[test]
+fn only_transactions_that_change_data_are_errant() {
+    for version in VERSIONS {
+        let mut scan = Scan::of(state(version, "failed", "shop/1|E|", "").own_transactions());
+        rows(version, "events").iter().for_each(|event| scan.take(event).unwrap());
+        scan.end_transaction();
+        assert_eq!([scan.harmless, scan.writes, scan.wanted], ["W:1-3:6", "W:4-5", ""].map(set));
+    }
+}
+
+#[test]
+fn a_side_keeps_its_data_only_if_the_primary_has_all_of_it() {
+    let primary = state(9, "primary", "shop/2|E|E:1-3,W:1-5", "executed=E:1-9,W:1-5");
+    for (story, promotion, changes, expected) in [
+        ("a copy is behind", "shop/2|E|", "executed=E:1-7", ("", false, true)),
+        ("an old primary has a lost write", "shop/1|W|", "source=; executed=W:1-6", ("W:6", false, true)),
+        ("an old primary has rotated its logs", "shop/1|W|", "source=; executed=W:1-5:9", ("", false, true)),
+        ("a copy has stayed connected", "shop/1|N|", "executed=E:1-4", ("", false, true)),
+        ("the primary has used a number again", "shop/1|E|", "executed=E:1-4", ("E:4", false, true)),
+        ("a copy has a tagged write", "shop/2|E|", "executed=W:tag:1", ("W:tag:1", false, false)),
+        ("a copy has reset its log", "shop/2|E|W:1-5", "executed=E:9", ("", true, true)),
+        ("another database", "blog/1|W|", "executed=W:1-6", ("W:6", false, false)),
+        ("a database without GTIDs", "", "receiver=; executed=", ("", true, false)),
+    ] {
+        let mut ledger = Ledger::default();
+        ledger.harmless = set("W:9");
+        let (transactions, is_unknown, is_announced) = (set(expected.0), expected.1, expected.2);
+        assert_eq!(
+            Surplus::of(&state(9, "replica", promotion, changes), &ledger, &primary),
+            Surplus { transactions, is_unknown, is_announced },
+            "{story}"
+        );
+    }
+}
+
+#[test]
+fn a_writer_that_has_gone_back_stays_suspect_until_it_has_another_lineage() {
+    let mut ledger = Ledger::default();
+    let answers = [(1, "E:1-9"), (1, "E:1"), (1, "E:1-20"), (2, "E:1-3")].map(|(promotion, executed)| {
+        ledger.note(&state(9, "primary", &format!("shop/{promotion}|E|"), &format!("executed={executed}")));
+        ledger.has_gone_back
+    });
+    assert_eq!(answers, [false, true, true, false]);
+}
+
+#[test]
+fn each_harmful_setting_is_a_finding_of_its_kind() {
+    let values = &Values::of_west(&[("protected-ports", "3306")]).with_defaults(&DEFAULTS);
+    for version in VERSIONS {
+        for (own, of_primary, expected) in [
+            ("", "", ""),
+            ("gtid_mode=ON_PERMISSIVE", "", "unfit gtid_mode"),
+            ("log_replica_updates=OFF", "", "unfit log_replica_updates"),
+            ("rpl_semi_sync_master_enabled=ON", "", "unfit synchronous"),
+            ("kind=channel; name=billing", "", "unfit channels:billing"),
+            ("kind=delay", "", "unfit delay"),
+            ("kind=uncloned-table; name=shop.old", "", "unfit engines:shop.old"),
+            ("offline_mode=ON", "", "unfit offline_mode"),
+            ("", "kind=user; name=app@%", "unfit users:app@%"),
+            ("", "binlog_ignore_db=billing", "incomplete filters:binlog_ignore_db"),
+            ("replica_skip_errors=1062", "", "incomplete replica_skip_errors"),
+            ("replica_exec_mode=IDEMPOTENT", "", "incomplete replica_exec_mode"),
+            ("", "kind=memory-table; name=shop.cache", "volatile memory-tables:shop.cache"),
+            ("admin_address=10.0.2.7", "", "risk ports:33062"),
+            ("mysqlx_port=33060; mysqlx_bind_address=*", "", "risk ports:33060"),
+            ("mysqlx_port=33060; mysqlx_bind_address=127.0.0.1", "", ""),
+            ("sync_binlog=0", "", "risk sync_binlog"),
+            ("", "max_connections=999", "risk differences:max_connections"),
+        ] {
+            let (own, primary) = (&server(version, own), &server(version, of_primary));
+            let all = [
+                findings::of_setup(values, own).unwrap(),
+                findings::of_server(values, own),
+                findings::of_copy(own, primary).unwrap(),
+            ];
+            assert_eq!(summary(&all.concat()), expected, "{version}");
+        }
+        let missing = |name| {
+            findings::of_grants(
+                values,
+                &Vec::from_iter(text(version, "grants.txt").lines().map(|line| line.replace(name, ""))),
+            )
+        };
+        assert_eq!(
+            (missing("FILE"), missing("CLONE_ADMIN").unwrap().objects),
+            (None, vec!["CLONE_ADMIN".to_owned()])
+        );
+    }
+}
+
+#[test]
+fn a_clone_that_mysql_would_refuse_is_known_beforehand() {
+    for (host, own, of_primary, is_possible) in [
+        ("east", "version=8.0.37", "version=8.0.40-log", true),
+        ("east", "version=8.0.36", "version=8.0.37", false),
+        ("east", "version=8.4.2", "", false),
+        ("east", "", "character_set_server=latin1", false),
+        ("fd00::1", "", "", false),
+    ] {
+        let obstacle = findings::clone_obstacle(
+            &Values::of_west(&[("primary-host", host)]),
+            &server(9, own),
+            &server(9, of_primary),
+        );
+        assert_eq!(obstacle.unwrap().is_none(), is_possible, "{host} {own} {of_primary}");
+    }
+}
+
+#[test]
+fn commits_are_synchronous_only_while_they_wait_for_a_side_without_end() {
+    for (changes, is_stalled, expected) in [
+        ("", false, Commits::Synchronous),
+        ("", true, Commits::Blocked),
+        ("clients=0", false, Commits::Blocked),
+        ("clients=2", false, Commits::ConfirmedByStranger),
+        ("timeout=10000", false, Commits::Alone),
+    ] {
+        let all = format!(
+            "; enabled=ON; timeout=4294967295; wait_point=AFTER_SYNC; wait_no_replica=ON; clients=1; {changes}"
+        );
+        let plugins = SemiSync(Fields::default().with(&all.replace("; ", "; rpl_semi_sync_source_")));
+        assert_eq!(
+            plugins.commits(&Values::of_west(&[("synchronous", "true")]), is_stalled).unwrap(),
+            expected
+        );
+    }
+}
+
+#[test]
+fn an_option_may_have_blanks() {
+    let options = parse_options(
+        "mysqld would have been started with the following arguments:\n--datadir=/old --log-bin --datadir=/srv/my shop --log-error=a.log ",
+    );
+    assert_eq!([options.get("datadir"), options.get("log_error")], ["/srv/my shop", "a.log"]);
+}

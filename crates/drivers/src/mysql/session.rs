@@ -1,0 +1,165 @@
+//! The requests of a verb to one server. Each has a time limit.
+
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+
+use super::connection::Connection;
+use super::gtid::Gtids;
+use super::side::Side;
+use crate::call::Address;
+use crate::failure::{Failure, has_code};
+use crate::fields::Fields;
+use crate::runtime::{block_on, block_while, within};
+
+const LOGIN_PATIENCE: Duration = Duration::from_secs(3);
+
+pub(super) struct Session {
+    /// It is gone after a request without an answer, because that answer could still come.
+    connection: Option<Connection>,
+    name: String,
+    patience: Duration,
+    pub(super) version: [u16; 3],
+}
+
+impl Session {
+    pub(super) fn local(side: &Side) -> Result<Session> {
+        Session::open(&side.socket.display().to_string(), Connection::by_socket(&side.values, &side.socket))
+    }
+
+    pub(super) fn remote(side: &Side, address: &Address) -> Result<Session> {
+        Session::open(
+            &address.to_string(),
+            Connection::by_tcp(&side.values, address, side.values.get("user")),
+        )
+    }
+
+    fn open(place: &str, login: impl Future<Output = Result<Connection, Failure>>) -> Result<Session> {
+        let name = format!("the server at {place}");
+        let connection = block_while(login, within(LOGIN_PATIENCE)).and_then(|done| Ok(done?));
+        let connection = connection.with_context(|| format!("cannot log in to {name}"))?;
+        Ok(Session {
+            version: connection.version(),
+            connection: Some(connection),
+            name,
+            patience: Duration::from_secs(5),
+        })
+    }
+
+    pub(super) fn waiting(mut self, seconds: u64) -> Session {
+        self.patience = Duration::from_secs(seconds);
+        self
+    }
+
+    pub(super) fn rows_while(
+        &mut self,
+        sql: &str,
+        watch: impl FnMut(Duration) -> Result<()>,
+    ) -> Result<Vec<Fields>> {
+        let context = || format!("{} fails", self.name);
+        let mut connection = self.connection.take().ok_or_else(Failure::silence).with_context(context)?;
+        let answer = block_while(connection.query(sql), watch).with_context(context)?;
+        self.connection = Some(connection);
+        answer.with_context(context)
+    }
+
+    pub(super) fn rows(&mut self, sql: &str) -> Result<Vec<Fields>> {
+        self.rows_while(sql, within(self.patience))
+    }
+
+    pub(super) fn run(&mut self, sql: &str) -> Result<()> {
+        self.rows(sql).map(drop)
+    }
+
+    pub(super) fn row(&mut self, sql: &str) -> Result<Fields> {
+        self.rows(sql)?.pop().with_context(|| format!("{} has answered without a row", self.name))
+    }
+
+    /// The row of one of Baton's tables, which may not exist.
+    pub(super) fn own_row(&mut self, table: &str) -> Result<Option<Fields>> {
+        const NO_DATABASE_OR_TABLE: [&str; 2] = ["1049", "1146"];
+        match self.rows(&format!("SELECT * FROM baton.{table}")) {
+            Err(error) if has_code(&error, &NO_DATABASE_OR_TABLE) => Ok(None),
+            rows => Ok(rows?.pop()),
+        }
+    }
+
+    /// The values of a query with one column.
+    pub(super) fn column(&mut self, sql: &str) -> Result<Vec<String>> {
+        Ok(self.rows(sql)?.into_iter().flat_map(|row| row.0.into_values()).collect())
+    }
+
+    pub(super) fn get(&mut self, expression: &str) -> Result<String> {
+        Ok(self.row(&format!("SELECT ({expression}) AS value"))?.require("value")?.to_owned())
+    }
+
+    pub(super) fn executed(&mut self) -> Result<Gtids> {
+        self.get("@@GLOBAL.gtid_executed")?.parse()
+    }
+
+    pub(super) fn purged(&mut self) -> Result<Gtids> {
+        self.get("@@GLOBAL.gtid_purged")?.parse()
+    }
+
+    /// Whether the server applies these transactions within this time.
+    pub(super) fn applies_within(&mut self, goal: &Gtids, seconds: u64) -> Result<bool> {
+        Ok(self.get(&format!("WAIT_FOR_EXECUTED_GTID_SET('{goal}', {seconds})"))? == "0")
+    }
+
+    /// The answer of `SHOW VARIABLES` or `SHOW STATUS`.
+    pub(super) fn show(&mut self, sql: &str) -> Result<Fields> {
+        let pair = |row: &Fields| {
+            Ok((row.require("variable_name")?.to_lowercase(), row.require("value")?.to_owned()))
+        };
+        self.rows(sql)?.iter().map(pair).collect::<Result<_>>().map(Fields)
+    }
+
+    /// The end of the binary log, and its filters. A server without that log has no fields.
+    pub(super) fn log_status(&mut self) -> Result<Fields> {
+        let sql = if self.version < [8, 2, 0] { "SHOW MASTER STATUS" } else { "SHOW BINARY LOG STATUS" };
+        Ok(self.rows(sql)?.pop().unwrap_or_default())
+    }
+
+    /// A statement about replication in the words of this version. It must not contain a user's text.
+    pub(super) fn translate(&self, sql: &'static str) -> String {
+        if self.version >= [8, 0, 23] {
+            return sql.to_owned();
+        }
+        sql.replace("REPLICATION SOURCE", "MASTER").replace("SOURCE", "MASTER").replace("REPLICA", "SLAVE")
+    }
+
+    /// Runs such a statement for the channel that Baton owns.
+    pub(super) fn control(&mut self, sql: &'static str) -> Result<()> {
+        self.run(&format!("{} FOR CHANNEL ''", self.translate(sql)))
+    }
+
+    /// Runs statements that `super_read_only` forbids. They enter no log.
+    pub(super) fn run_unlogged(&mut self, sql: &str) -> Result<()> {
+        let is_locked = self.get("@@super_read_only")? == "1";
+        let unlock = if is_locked { "SET GLOBAL super_read_only = OFF;" } else { "" };
+        let done = self.run(&format!("{unlock} SET sql_log_bin = 0; {sql}"));
+        done.and(self.run(if is_locked {
+            "SET sql_log_bin = 1, GLOBAL super_read_only = ON"
+        } else {
+            "SET sql_log_bin = 1"
+        }))
+    }
+
+    pub(super) fn install_plugin(&mut self, name: &str, file: &str) -> Result<()> {
+        if self
+            .column(&format!("SELECT 1 FROM information_schema.plugins WHERE plugin_name = '{name}'"))?
+            .is_empty()
+        {
+            self.run_unlogged(&format!("INSTALL PLUGIN {name} SONAME '{file}'"))?;
+        }
+        Ok(())
+    }
+}
+
+impl Drop for Session {
+    fn drop(&mut self) {
+        if let Some(connection) = self.connection.take() {
+            _ = block_on(connection.close());
+        }
+    }
+}

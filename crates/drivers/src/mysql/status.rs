@@ -1,0 +1,103 @@
+//! The verb `status`.
+
+use std::path::Path;
+
+use anyhow::{Result, ensure};
+
+use super::clients;
+use super::examine::require_setup;
+use super::launcher::Launcher;
+use super::ledger::Ledger;
+use super::promotion::{Promotion, record_events};
+use super::session::Session;
+use super::side::Side;
+use super::state::{State, Thread};
+use super::synchronous::{Commits, SemiSync};
+use crate::call::Outputs;
+use crate::failure::{Cause, has_cause};
+use crate::host::daemon::Daemon;
+use crate::lineage;
+
+pub(super) fn status(side: &Side) -> Result<Outputs> {
+    match of_running(side) {
+        Err(error) if has_cause(&error, &[Cause::Starting]) => Ok(vec![("role", "starting".to_owned())]),
+        Err(error) if has_cause(&error, &[Cause::Absent]) => {
+            let address = side.values.address()?;
+            Launcher::find(side)?.status_without_socket(&address, &Session::remote(side, &address))
+        }
+        answer => answer,
+    }
+}
+
+fn of_running(side: &Side) -> Result<Outputs> {
+    let session = &mut Session::local(side)?;
+    let kept = Promotion::kept(Path::new(&session.get("@@datadir")?))?;
+    // Baton changes nothing in a server that it cannot manage.
+    if kept.is_none() {
+        require_setup(side, session)?;
+    }
+    let (mut state, ledger, is_complete) = Ledger::observe(session)?;
+    ensure!(
+        is_complete || state.is_primary(),
+        "Baton is still reading the replica's own transactions in its binary log"
+    );
+    if !state.is_guarded {
+        // A server that restarts takes no writes until Baton has seen its data. A full disk must not hide its role.
+        _ = session.run("SET PERSIST_ONLY super_read_only = ON");
+    }
+    let is_errant = !state.is_primary() && !ledger.errant(&state).is_empty();
+    let last = kept.clone().unwrap_or_default();
+    let mut outputs = if state.is_primary() {
+        of_primary(side, session, &mut state, last)?
+    } else {
+        of_standby(side, session, &mut state, last)?
+    };
+    if kept.as_ref() != Some(&state.promotion) {
+        state.promotion.keep(&state.data);
+    }
+    let lineage = match state.promotion.lineage.as_str() {
+        "" => lineage::NONE.to_owned(),
+        lineage if is_errant => format!("{lineage}-errant"),
+        lineage => lineage.to_owned(),
+    };
+    outputs.extend([("lineage", lineage), ("position", state.position().to_string())]);
+    Ok(outputs)
+}
+
+fn of_primary(side: &Side, session: &mut Session, state: &mut State, kept: Promotion) -> Result<Outputs> {
+    let commits = Commits::read(side, session)?;
+    // Somebody has dropped or restored the table.
+    let is_lost = kept.writer == state.uuid && kept.lineage != state.promotion.lineage;
+    if is_lost || !state.is_writer() {
+        let promotion = if is_lost { kept } else { state.next_promotion(&lineage::new_id()) };
+        promotion.write(session, &state.data)?;
+        *state = State::read(session)?;
+    }
+    if commits != Commits::Blocked {
+        _ = record_events(session);
+    }
+    Ok([vec![("role", "primary".to_owned()), ("follows", false.to_string())], commits.outputs()].concat())
+}
+
+fn of_standby(side: &Side, session: &mut Session, state: &mut State, kept: Promotion) -> Result<Outputs> {
+    let mut outputs = vec![("role", "standby".to_owned())];
+    let is_receiving = state.receiver == Thread::Running;
+    if is_receiving && state.promotion.lineage.is_empty() && state.source == kept.writer {
+        state.promotion = kept;
+    }
+    // A copy goes on receiving while a backup holds its applier, and a promotion would apply all of that.
+    let backup = if state.applier == Thread::Stopped { clients::backup(session, state)? } else { None };
+    let follows = is_receiving
+        && state.source == state.promotion.writer
+        && (state.applier == Thread::Running || backup.is_some())
+        && !state.has_forgotten()
+        && SemiSync::read(session)?.suits_copy(&side.values);
+    outputs.push(("follows", follows.to_string()));
+    outputs.extend(backup.map(|id| {
+        ("warning", format!("its applier is stopped, and Baton waits for the backup in the session {id}"))
+    }));
+    if follows && !state.is_super_read_only {
+        _ = session.run("SET GLOBAL super_read_only = ON");
+    }
+    Ok(outputs)
+}

@@ -1,0 +1,45 @@
+//! The driver `redis`, which also serves Valkey.
+//!
+//! | question | file |
+//! |---|---|
+//! | Where is the server, and how does it start? | `side`, `config` |
+//! | How does the driver ask a server? | `session`; the canary uses the `connection` below it |
+//! | Where do the lineage and the position come from? | `mark`, `mark.lua` |
+//! | What would hurt in a move? | `examine`; `findings` decides, and `settings.txt` classes all settings |
+//! | How does the primary change? | `switch`: the verbs `prepare`, `stop` and `promote` |
+//! | What do the other verbs do? | the files with their names |
+
+mod config;
+mod connection;
+mod examine;
+mod findings;
+mod follow;
+mod mark;
+#[cfg(test)]
+mod recorded;
+mod session;
+mod side;
+mod status;
+mod switch;
+
+use anyhow::Result;
+
+pub(crate) use self::connection::Connection;
+use self::side::Side;
+use crate::call::{Outputs, Values};
+use crate::exit::refuse;
+
+pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
+    let side = &Side::find(values)?;
+    match verb {
+        "status" => return status::status(side),
+        "examine" => return examine::find(side).map(crate::findings::outputs),
+        "start" => side.start()?,
+        "follow" => follow::follow(side)?,
+        "prepare" => switch::prepare(side)?,
+        "stop" => switch::stop(side)?,
+        "promote" => switch::promote(side)?,
+        _ => refuse!("the driver redis has no command {verb:?}; upgrade this agent"),
+    }
+    Ok(Outputs::new())
+}

@@ -1,0 +1,134 @@
+//! The verb `examine`. It collects facts, and changes nothing.
+
+use anyhow::Result;
+use baton_plan::finding::Finding;
+use baton_plan::finding::FindingKind::{Risk, Unfit};
+
+use super::findings::{self, Server};
+use super::session::Session;
+use super::side::{FOLLOW_NOBODY, Side};
+use crate::failure::{Cause, has_cause, has_code};
+use crate::findings::{about, of_unit, require_accepted, when};
+use crate::host::daemon::Daemon;
+use crate::host::{files, owner};
+
+/// A transaction checks these without running them.
+const QUEUED_COMMANDS: [&[&str]; 6] = [
+    &["REPLICAOF", "NO", "ONE"],
+    &["CLIENT", "PAUSE", "0"],
+    &["CLIENT", "UNPAUSE"],
+    &["CONFIG", "SET", "", ""],
+    &["EVAL", "", "0"],
+    &["REPLCONF"],
+];
+const OTHER_COMMANDS: [&[&str]; 2] = [&["SAVE"], &["PSYNC", "?", "-1"]];
+
+/// A copy is compared with its primary, so this fails without one, and the earlier findings stand.
+pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
+    let session = &mut Session::local(side)?;
+    let own = read_server(session)?;
+    let mut all = of_setup(side, session, &own)?;
+    all.extend(findings::of_server(&side.values, &own));
+    all.extend(match side.unit()? {
+        Some(unit) => of_unit(&unit),
+        None => side.program().err().map(|error| Finding::new(Risk, "programs", &error.to_string())),
+    });
+    if !side.values.is_primary()? {
+        all.extend(findings::of_copy(
+            &own,
+            &read_server(&mut Session::remote(side, &side.values.primary()?)?)?,
+        )?);
+    } else if let Ok(copy) = side.values.standby()
+        && let Err(error) = Session::remote(side, &copy)
+        && has_cause(&error, &[Cause::Refused])
+    {
+        all.push(Finding::new(Risk, "replication", &format!("it could not follow after a move: {error:#}")));
+    }
+    Ok(all)
+}
+
+/// Refuses a server that Baton would harm by taking it over.
+pub(super) fn require_setup(side: &Side, session: &mut Session) -> Result<()> {
+    let own = read_server(session)?;
+    require_accepted(&side.values, &of_setup(side, session, &own)?)
+}
+
+fn read_server(session: &mut Session) -> Result<Server> {
+    Ok(Server {
+        info: session.info()?,
+        settings: session.settings()?,
+        users: unless_forbidden(session.ask(&["ACL", "LIST"]))?,
+    })
+}
+
+/// `None` if the server lacks the command, or the user may not run it.
+fn unless_forbidden<T>(answer: Result<T>) -> Result<Option<T>> {
+    match answer {
+        Err(error) if has_code(&error, &["ERR", "NOPERM"]) => Ok(None),
+        answer => answer.map(Some),
+    }
+}
+
+fn of_setup(side: &Side, session: &mut Session, own: &Server) -> Result<Vec<Finding>> {
+    let (config, data) = (side.config.display(), side.data().display());
+    let is_same = files::is_same(own.info.get("config_file").as_ref(), &side.config)
+        && files::is_same(own.settings.get("dir").as_ref(), side.data());
+    let of_host = [
+        when(
+            !is_same,
+            Unfit,
+            "config",
+            &format!(
+                "the server at {} does not run with {config} and its dir; correct the value config",
+                side.socket.display()
+            ),
+        ),
+        when(
+            !files::is_writable(side.data()),
+            Unfit,
+            "dir",
+            &format!(
+                "the user {} cannot write to {data}; run the agent as root, or as the user of the server",
+                owner::account().0
+            ),
+        ),
+        when(
+            !side.is_guarded() && !files::is_writable(&side.config),
+            Unfit,
+            "restart-guard",
+            &format!(
+                "after a restart without its data, this server would empty its copies; end {config} with the line `{}`",
+                FOLLOW_NOBODY.join(" ")
+            ),
+        ),
+        about(Unfit, "commands", missing_commands(side, session)?, |names| {
+            format!("Baton cannot run {names}; remove the rename-command, or give Baton's user all commands")
+        }),
+    ];
+    Ok(findings::of_setup(&side.values, own)?.into_iter().chain(of_host.into_iter().flatten()).collect())
+}
+
+fn missing_commands(side: &Side, session: &mut Session) -> Result<Vec<String>> {
+    let mut missing = Vec::new();
+    session.run(&["MULTI"])?;
+    for words in QUEUED_COMMANDS {
+        let is_missing = match unless_forbidden(session.run(words)) {
+            Err(error) if has_code(&error, &["OOM", "MISCONF"]) => false,
+            answer => answer?.is_none(),
+        };
+        missing.extend(is_missing.then(|| words[0].to_owned()));
+    }
+    session.run(&["DISCARD"])?;
+    let user = Some(side.values.get("user")).filter(|user| !user.is_empty()).unwrap_or("default");
+    for words in OTHER_COMMANDS {
+        let known: Option<Vec<Option<()>>> = unless_forbidden(session.ask(&["COMMAND", "INFO", words[0]]))?;
+        // Redis 6 cannot answer this.
+        let verdict: Option<String> =
+            unless_forbidden(session.ask(&[&["ACL", "DRYRUN", user], words].concat()))?;
+        if known == Some(vec![None]) || verdict.is_some_and(|verdict| verdict != "OK") {
+            missing.push(words[0].to_owned());
+        }
+    }
+    missing.dedup();
+    Ok(missing)
+}

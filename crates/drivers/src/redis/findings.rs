@@ -1,0 +1,189 @@
+//! Decides which settings of a server would hurt in a move. `settings.txt` classes all settings that could.
+
+use std::collections::BTreeSet;
+
+use anyhow::Result;
+use baton_plan::finding::Finding;
+use baton_plan::finding::FindingKind::{Incomplete, Risk, Unfit};
+
+use crate::call::Values;
+use crate::fields::Fields;
+use crate::findings::{Listener, Rule, about, of_differences, of_listeners, of_rules, when};
+
+/// As a replica of nobody, an older server never tells systemd that it has started.
+const MIN_VERSION: [u16; 3] = [6, 2, 2];
+const SETUP: [Rule<'_>; 4] = [
+    ("cluster-enabled", "no", "the server fails over by itself"),
+    ("replica-read-only", "yes", "a copy would take writes"),
+    ("replica-serve-stale-data", "yes", "a copy would not answer Baton while its primary is gone"),
+    ("min-replicas-to-write", "0", "a new primary would refuse writes"),
+];
+
+pub(super) struct Server {
+    pub(super) info: Fields,
+    pub(super) settings: Fields,
+    /// The lines of `ACL LIST`, if Baton may run that.
+    pub(super) users: Option<Vec<String>>,
+}
+
+/// The findings with which Baton does not take a server over.
+pub(super) fn of_setup(values: &Values, Server { info, settings, .. }: &Server) -> Result<Vec<Finding>> {
+    let (port, has_tls) = (values.get("port"), !values.get("tls").is_empty());
+    let setting = if has_tls { "tls-port" } else { "port" };
+    let needs_tls = settings.get("tls-port") == port || settings.get("tls-replication") == "yes";
+    let needs_certificate = has_tls && settings.get("tls-auth-clients") == "yes";
+    let others = [
+        when(
+            info.version("redis_version")? < MIN_VERSION,
+            Unfit,
+            "version",
+            &format!(
+                "the server has version {}, and Baton needs 6.2.2; upgrade it",
+                info.get("redis_version")
+            ),
+        ),
+        if needs_tls && !has_tls {
+            Some(Finding::new(
+                Unfit,
+                "tls",
+                "the server uses TLS; give the service `with: {tls: CA_FILE}`, and its tls-port as the value port",
+            ))
+        } else {
+            when(
+                settings.get(setting) != port,
+                Unfit,
+                "port",
+                &format!(
+                    "the server has `{setting} {}`, and the side has the port {port}; correct the value port or tls",
+                    settings.get(setting)
+                ),
+            )
+        },
+        when(
+            needs_certificate && values.get("tls-cert").is_empty(),
+            Unfit,
+            "tls-auth-clients",
+            "the server asks its clients for a certificate; give the service `with: {tls-cert: …, tls-key: …}`",
+        ),
+    ];
+    Ok(of_rules(Unfit, settings, &SETUP).into_iter().chain(others.into_iter().flatten()).collect())
+}
+
+/// The other findings about a server in either role.
+pub(super) fn of_server(values: &Values, Server { info, settings, .. }: &Server) -> Vec<Finding> {
+    let cannot_save =
+        ["rdb_last_bgsave_status", "aof_last_write_status"].iter().any(|name| info.get(name) != "ok");
+    let listeners =
+        ["port", "tls-port"].map(|setting| Listener { setting, port: settings.get(setting), addresses: "*" });
+    let others = [
+        when(
+            cannot_save,
+            Unfit,
+            "disk",
+            &format!(
+                "the server cannot write its files in {}, so it refuses writes as a primary; make room",
+                settings.get("dir")
+            ),
+        ),
+        when(
+            settings.get("replica-priority") == "0",
+            Unfit,
+            "replica-priority",
+            "replica-priority 0 says that it must never take over; raise that, or give the side `failover: never`",
+        ),
+    ];
+    let mut all = of_listeners(values, &listeners);
+    all.extend(of_rules(Risk, settings, &[("rdma-port", "0", "no keeper can close it")]));
+    all.extend(others.into_iter().flatten());
+    all
+}
+
+pub(super) fn of_copy(own: &Server, primary: &Server) -> Result<Vec<Finding>> {
+    let (settings, of_primary) = (&own.settings, &primary.settings);
+    let memory = |settings: &Fields| {
+        settings.number("maxmemory").map(|bytes| if bytes == 0 { u64::MAX } else { bytes })
+    };
+    let is_lower = |name: &str| {
+        format!("{name} is {} on the copy and {} on the primary", settings.get(name), of_primary.get(name))
+    };
+    let evicts = settings.get("replica-ignore-maxmemory") == "no" && settings.get("maxmemory") != "0";
+    let modules = primary
+        .info
+        .0
+        .keys()
+        .filter(|name| !own.info.0.contains_key(*name))
+        .filter_map(|name| name.strip_prefix("module:"));
+    let durability = |settings: &Fields| match (settings.get("appendonly"), settings.get("appendfsync")) {
+        ("yes", "always") => 3,
+        ("yes", _) => 2,
+        _ => u8::from(!settings.get("save").is_empty()),
+    };
+    let all = [
+        when(
+            memory(settings)? < memory(of_primary)?,
+            Incomplete,
+            "maxmemory",
+            &format!(
+                "as the primary it would evict keys or refuse writes, because {}; use the same limit",
+                is_lower("maxmemory")
+            ),
+        ),
+        when(
+            evicts,
+            Incomplete,
+            "replica-ignore-maxmemory",
+            "the copy evicts keys that the primary keeps; set replica-ignore-maxmemory to yes",
+        ),
+        when(
+            settings.number("databases")? < of_primary.number("databases")?,
+            Incomplete,
+            "databases",
+            &format!("{}; raise it, and restart the copy", is_lower("databases")),
+        ),
+        about(Incomplete, "modules", modules.map(str::to_owned).collect(), |names| {
+            format!("the copy cannot apply the writes of the modules {names}; load them")
+        }),
+        about(Unfit, "users", missing_users(own, primary), |names| {
+            format!(
+                "the users {names} lack a password or a right that they have on the primary; Redis copies no users, so set them on each side"
+            )
+        }),
+        when(
+            durability(settings) < durability(of_primary),
+            Risk,
+            "persistence",
+            "it saves its data less often than the primary; give it the same appendonly, appendfsync and save",
+        ),
+        of_differences(
+            settings,
+            of_primary,
+            &["maxmemory-policy", "notify-keyspace-events"],
+            &["proto-max-bulk-len"],
+        )?,
+    ];
+    Ok(all.into_iter().flatten().collect())
+}
+
+/// Versions print the same rights in different words, so two versions compare only the logins.
+fn missing_users(own: &Server, primary: &Server) -> Vec<String> {
+    let (Some(present), Some(wanted)) = (&own.users, &primary.users) else { return Vec::new() };
+    let is_same_version =
+        ["redis_version", "valkey_version"].iter().all(|name| own.info.get(name) == primary.info.get(name));
+    let counts = |word: &&str| {
+        ["on", "nopass"].contains(word)
+            || word.starts_with('#')
+            || is_same_version && word.starts_with(['+', '~', '%', '&'])
+    };
+    let parse = |line: &String| {
+        let mut words = line.split(' ').skip(1);
+        (
+            words.next().unwrap_or_default().to_owned(),
+            BTreeSet::from_iter(words.filter(counts).map(str::to_owned)),
+        )
+    };
+    let present = Vec::from_iter(present.iter().map(parse));
+    let is_missing = |(name, rules): &(String, BTreeSet<String>)| {
+        rules.contains("on") && !present.iter().any(|(other, own)| other == name && own.is_superset(rules))
+    };
+    wanted.iter().map(parse).filter(is_missing).map(|(name, _)| name).collect()
+}

@@ -1,0 +1,40 @@
+//! The verb `status`.
+
+use anyhow::Result;
+
+use super::examine::require_setup;
+use super::mark::Mark;
+use super::session::Session;
+use super::side::Side;
+use crate::call::Outputs;
+use crate::failure::{Cause, has_cause};
+use crate::host::daemon::Daemon;
+use crate::lineage;
+
+pub(super) fn status(side: &Side) -> Result<Outputs> {
+    match of_running(side) {
+        Err(error) if has_cause(&error, &[Cause::Starting]) => Ok(vec![("role", "starting".to_owned())]),
+        Err(error) if has_cause(&error, &[Cause::Absent]) => {
+            let address = side.values.address()?;
+            side.status_without_socket(&address, &Session::remote(side, &address))
+        }
+        answer => answer,
+    }
+}
+
+fn of_running(side: &Side) -> Result<Outputs> {
+    let session = &mut Session::local(side)?;
+    // Baton changes nothing in a server that it cannot manage.
+    if !side.data().join(lineage::FILE).exists() {
+        require_setup(side, session)?;
+    }
+    let mark = Mark::read(side, session)?;
+    side.guard_restarts();
+    Ok(vec![
+        ("role", if mark.is_primary { "primary" } else { "standby" }.to_owned()),
+        ("lineage", mark.lineage),
+        ("position", mark.position.to_string()),
+        ("follows", mark.follows.to_string()),
+        ("committed", mark.committed.to_string()),
+    ])
+}
