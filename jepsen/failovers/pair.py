@@ -295,6 +295,8 @@ PATRONI_NEEDS = [*postgres.NEEDS, "patroni", "etcd"]
 SYSTEMS = {
     "baton": System(partial(Baton, Postgres), postgres.NEEDS),
     "baton-sync": System(partial(Baton, Postgres, is_synchronous=True), postgres.NEEDS),
+    "baton-tls": System(partial(Baton, postgres.SecuredPostgres), postgres.NEEDS),
+    "baton-redis-tls": System(partial(Baton, redis.SecuredRedis), redis.NEEDS),
     "baton-redis": System(partial(Baton, Redis), redis.NEEDS),
     "baton-mysql": System(partial(Baton, MySql), mysql.NEEDS),
     "baton-mysql-sync": System(partial(Baton, MySql, is_synchronous=True), mysql.NEEDS),

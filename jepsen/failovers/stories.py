@@ -11,6 +11,7 @@ from failovers.stage import Stage
 from failovers.story import Story
 from failovers.table import render_table
 from lab.client import Write, find_lost, span_s
+from lab.server import require_same_rows
 from lab.system import holds_within
 from lab.world import World, write_file
 
@@ -106,6 +107,9 @@ def play(story: Story, system: str, patience_s: float, layout: Layout, world: Wo
         has_paged=pair.has_paged(),
         missed=stage.missed,
     )
+    if is_redundant and len(writers) == 1 and SYSTEMS[system].is_managed:
+        for side in pair.databases.keys() - world.off - {*writers}:
+            require_same_rows(pair.databases[writers[0]], pair.databases[side])
     timeline += [(one.acknowledged, f"{one.side} acknowledges {one.row}") for one in pair.writes(began)]
     write_file("story.log", "".join(f"{at - began:7.2f} {what}\n" for at, what in sorted(timeline)))
     world.keeps_logs = True

@@ -7,9 +7,10 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Self
 
+from lab.certificates import AUTHORITY, issue
 from lab.server import Refusal, Server, Store
 from lab.system import Failure, Json, find_pids, holds_within, run, wait_for
-from lab.world import ROOT, inside
+from lab.world import ROOT, inside, write_file
 
 BIN = Path(os.environ.get("PGBIN", "/usr/lib/postgresql/15/bin"))
 NEWEST_BIN = Path("/opt/postgres/bin")
@@ -156,6 +157,26 @@ def kit_values(primary: Postgres, standby: Postgres) -> Json:
     sides = {"primary": primary, "standby": standby}
     values = {f"{side}-{key}": value for side, server in sides.items() for key, value in (server.address() | {"data": server.data}).items()}
     return values | {"bin": BIN, "scratch": make_folder(ROOT / "scratch")}
+
+
+class SecuredPostgres(Postgres):
+    """Baton's user needs TLS and a password."""
+
+    def begin(self, primary: Self | None, is_synchronous: bool) -> None:
+        if primary:
+            self.copy(f"host={primary.host} port={primary.port} user=baton password=sesame")
+        else:
+            super().begin(primary, is_synchronous)
+            self.sql("SET synchronous_commit = local; CREATE ROLE baton SUPERUSER LOGIN PASSWORD 'sesame'")
+
+    def configure(self, settings: str) -> Self:
+        issue(self.data / "server", self.host, "postgres")
+        rules = ["local all baton scram-sha-256", "hostssl all,replication baton all scram-sha-256", "host all,replication baton all reject"]
+        (self.data / "pg_hba.conf").write_text("\n".join([*rules, *ACCESS, ""]))
+        return super().configure(f"{settings}\nssl=on")
+
+    def service(self, servers: list[Self], is_synchronous: bool) -> Json:
+        return managed_spec(*servers, synchronous=is_synchronous, user="baton", password=f"file:{write_file('password', 'sesame')}", tls=str(AUTHORITY))
 
 
 def managed_spec(*servers: Postgres, **values: object) -> Json:

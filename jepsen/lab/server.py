@@ -77,6 +77,14 @@ class Server(ABC):
         return {"region": self.region, "agent": f"{self.region}-1", "host": self.host, "with": {key: str(value) for key, value in values.items()}}
 
 
+def require_same_rows(primary: Server, copy: Server) -> None:
+    """Clients may go on writing. So the copy must get all earlier rows of the primary, and may have none that the primary lacks afterwards."""
+    earlier = primary.rows()
+    wait_for(f"all rows in {copy.region}", lambda: earlier <= copy.rows())
+    copied = copy.rows()
+    wait_for(f"the rows of {copy.region} on the primary", lambda: copied <= primary.rows())
+
+
 class Daemon(Server):
     """A server that SIGTERM stops cleanly."""
 

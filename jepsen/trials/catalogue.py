@@ -5,7 +5,6 @@ from trials import (
     clients,
     copies,
     drills,
-    drivers,
     failover,
     faults,
     haproxy_kit,
@@ -13,6 +12,7 @@ from trials import (
     keepers,
     losses,
     managed,
+    mysql,
     mysql_example,
     own_failover,
     patroni,
@@ -21,13 +21,14 @@ from trials import (
     predictions,
     readiness,
     rebuilds,
+    redis,
     sides,
     traffic,
     upgrade,
 )
 from trials.trial import Trial
 
-MODULES = [managed, postgres, rebuilds, sides, drivers, upgrade, traffic, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, keepers, mysql_example, patroni, copies, losses, readiness, faults, predictions]
+MODULES = [managed, postgres, rebuilds, sides, redis, mysql, upgrade, traffic, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, keepers, mysql_example, patroni, copies, losses, readiness, faults, predictions]
 TRIALS: dict[str, Trial] = {name: trial for module in MODULES for name, trial in module.group.trials.items()}
 
 

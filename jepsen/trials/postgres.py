@@ -4,12 +4,14 @@ import re
 import time
 from pathlib import Path
 
+from lab.certificates import AUTHORITY, issue
 from lab.client import Client
 from lab.postgres import AS_POSTGRES, BIN, NEEDS, NEWEST_BIN, Postgres, make_folder, managed_spec
 from lab.system import attempt, run, wait_for
 from lab.world import ADDRESS, ROOT, frozen, inside
 from trials.clients import await_canaries, running
-from trials.managed import ARCHIVE, FAILOVER_SLOTS, PAGES, PROJECT, REWINDS, Shop
+from trials.managed import ARCHIVE, FAILOVER_SLOTS, PAGES, REWINDS, Shop
+from trials.settings import require_classed
 from trials.trial import Group, Suite
 
 NEWEST = (f"{NEWEST_BIN}/postgres",)
@@ -37,9 +39,6 @@ def lose_idle_primary(shop: Shop) -> None:
 @group.trial(REWINDS, suite=Suite.CI)
 def secured(shop: Shop) -> None:
     """Agents need TLS and passwords, north may not log in as the superuser, and each server has its own key."""
-    key = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
-    authority = make_folder(ROOT / "authority")
-    run(*AS_POSTGRES, *key, "-subj", "/CN=ca", "-keyout", authority / "key", "-out", authority / "crt")
     shop.east.sql(r"ALTER ROLE postgres PASSWORD 'it''s a:\secret'; CREATE ROLE canary LOGIN PASSWORD 'plain'; CREATE DATABASE baton OWNER canary")
     (ROOT / "secret").write_text(r"it's a:\secret")
     (ROOT / "plain").write_text("plain")
@@ -49,21 +48,19 @@ def secured(shop: Shop) -> None:
     rules += [f"host all all {ADDRESS[region]}/32 reject" for region in ("east", "west", "north")] + ["host all all all trust"]
     keys = {}
     for server in (shop.east, shop.west):
-        own = make_folder(server.data / "tls")
-        extensions = ["-addext", "basicConstraints=CA:FALSE", "-addext", f"subjectAltName=IP:{server.host}"]
-        run(*AS_POSTGRES, *key, "-subj", "/CN=shop", "-keyout", own / "key", "-out", own / "crt", "-CA", authority / "crt", "-CAkey", authority / "key", *extensions)
-        keys[own / "key"] = (own / "key").read_text()
+        _, key = issue(make_folder(server.data / "tls") / "own", server.host, "postgres")
+        keys[key] = key.read_text()
         (server.data / "pg_hba.conf").write_text("\n".join(rules))
         server.control("stop")
-        server.configure("ssl=on\nssl_cert_file='tls/crt'\nssl_key_file='tls/key'")
+        server.configure("ssl=on\nssl_cert_file='tls/own.crt'\nssl_key_file='tls/own.key'")
     logins = {"password": f"file:{ROOT}/secret", "client-user": "canary", "client-password": f"file:{ROOT}/plain", "database": "baton"}
     shop.manage(**logins)
     await_canaries(shop)
     assert "has the password of the superuser" in follow_log(shop, 1)
-    shop.manage(tls=str(authority / "crt"), **logins)
+    shop.manage(tls=str(AUTHORITY), **logins)
     shop.east.sql("CREATE UNLOGGED TABLE sessions ()")
     assert "unlogged tables postgres.public.sessions" in refused_move(shop)
-    shop.manage(tls=str(authority / "crt"), accept=["unlogged-tables:postgres.public.sessions"], **logins)
+    shop.manage(tls=str(AUTHORITY), accept=["unlogged-tables:postgres.public.sessions"], **logins)
     shop.move()
     await_canaries(shop)
     lose_idle_primary(shop)
@@ -228,11 +225,9 @@ def large_and_busy(shop: Shop) -> None:
 
 
 def require_classes(programs: Path) -> None:
-    lines = (PROJECT / "crates/drivers/src/postgres/settings.txt").read_text().splitlines()
-    classed = {name for line in lines if not line.startswith("#") for name in line.rpartition(":")[2].split()}
     rows = [line.split("\t") for line in run(programs / "postgres", "--describe-config").splitlines()]
     names = {row[0] for row in rows if row[2].startswith(("Replication", "Write-Ahead Log"))}
-    assert "fsync" in names and names <= classed, names - classed
+    require_classed("postgres", names)
 
 
 alone = Group("postgres", NEEDS, lambda world, programs: programs)

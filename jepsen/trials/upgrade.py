@@ -1,6 +1,7 @@
 """A managed service that a released program has registered fails over before, during and after an upgrade. Its client misses no row."""
 
 import os
+import re
 from collections.abc import Callable
 from pathlib import Path
 
@@ -8,7 +9,8 @@ from lab import mysql, postgres, redis
 from lab.server import Server
 from lab.system import Failure, wait_for
 from lab.world import PROGRAMS, REGIONS, World, install
-from trials.drivers import Store, with_redis
+from trials.redis import with_redis
+from trials.store import Store
 from trials.trial import Group, Suite
 
 
@@ -44,9 +46,9 @@ def require_old_driver(store: ReleasedStore) -> None:
     """The released agents lack the new one, so only the unchanged file is accepted."""
     store.manage()
     try:
-        store.apply(delete="first")
+        store.apply(accept=["disk"])
     except Failure as error:
-        assert "upgrade the agents east-1, west-1" in str(error), error
+        assert re.search("upgrade the agents east-1, (north-1, )?west-1", str(error)), error
     else:
         raise AssertionError("a changed file was accepted")
 
@@ -61,8 +63,7 @@ def upgrade(store: ReleasedStore) -> None:
     store.replace("coordinator", "north")
     store.cluster.lead_from("north")
     store.await_whole()
-    if isinstance(store.east, postgres.Postgres):
-        require_old_driver(store)
+    require_old_driver(store)
     store.fail_over()
 
     store.replace("coordinator", "east")

@@ -1,0 +1,230 @@
+"""The driver `redis` in the setups of production. The stories of `scripts/failovers` have the faults of hosts and networks."""
+
+import re
+import shutil
+from collections.abc import Callable
+from functools import partial
+
+from lab import redis
+from lab.redis import DURABLE, Redis, SecuredRedis
+from lab.system import attempt, run, wait_for
+from lab.world import ROOT, frozen, mount_disk, write_file
+from trials.settings import require_classed
+from trials.store import PAGES, Store, empty
+from trials.trial import Group, Suite
+
+FAST_COPIES = "repl-diskless-sync-delay 0\n"
+SETTINGS = r"^(?!cluster).*(repl(?!y)|slave|master|primary|aof|append|rdb|save|maxmemory|shutdown|propagat|^dir|dbfile|databases|port$)"
+
+
+def with_redis(settings: str = DURABLE, *login: str) -> Callable[[str], Redis]:
+    return partial(Redis, settings=FAST_COPIES + settings, login=login)
+
+
+group: Group[Store[Redis]] = Group("redis", redis.NEEDS, Store, Store.require_all_rows)
+
+
+@group.trial(with_redis("save ''"), suite=Suite.CI)
+def restarts_without_its_data(store: Store[Redis]) -> None:
+    """A supervisor is faster than Baton, and the copy would fetch the empty data set at once."""
+    store.manage()
+    store.pause_client()
+    store.east.kill()
+    store.east.by_hand("start")
+    store.client.turn.release()
+    store.swap()
+    store.await_whole()
+    store.move()
+    assert not PAGES.exists(), PAGES.read_text()
+
+
+@group.trial(with_redis("save ''"))
+def restarts_empty_again_and_again(store: Store[Redis]) -> None:
+    """After three failovers, Baton still leaves a primary that serves nobody. The keeper of the successor dies in the last one."""
+    store.manage()
+    store.may_flap = True
+    for number in range(5):
+        store.pause_client()
+        store.primary.kill()
+        (store.primary.data / "dump.rdb").unlink(missing_ok=True)
+        store.primary.by_hand("start")
+        store.client.turn.release()
+        store.swap()
+        if number == 4:
+            store.world.kill("keeper", store.primary.region)
+            store.world.spawn("keeper", store.primary.region)
+        store.require_all_rows()
+
+
+@group.trial(with_redis())
+def restarts_and_is_lost(store: Store[Redis]) -> None:
+    """The restart resets the offset."""
+    store.manage()
+    store.east.ask("SETRANGE", "history", 50_000_000, "x")
+    store.east.by_hand("restart")
+    store.client.await_writes()
+    store.await_whole()
+    store.lose_primary()
+    store.await_whole()
+    assert not PAGES.exists(), PAGES.read_text()
+
+
+@group.trial(with_redis())
+def empty_copy_is_not_promoted(store: Store[Redis]) -> None:
+    store.manage()
+    store.world.power_off("east")
+    store.west.kill()
+    empty(store.west.data)
+    store.west.by_hand("start")
+    store.await_page("is down")
+    assert "role:slave" in store.west.ask("INFO", "replication")
+    store.boot("east")
+
+
+@group.trial(with_redis(f"{DURABLE}\nuser default off\nuser baton on >sesame ~* &* +@all", "baton", "sesame"))
+def acl_user_without_masterauth(store: Store[Redis]) -> None:
+    store.manage(user="baton", password=f"file:{write_file('password', 'sesame')}")
+    store.move()
+    store.east.ask("CONFIG", "SET", "masterauth", "outdated")
+    store.west.ask("CLIENT", "KILL", "TYPE", "replica")
+    store.client.await_writes()
+    store.await_whole()
+    store.lose_primary()
+
+
+@group.trial(with_redis(f"{DURABLE}\nrequirepass sesame", "sesame"))
+def configuration_is_put_back(store: Store[Redis]) -> None:
+    """After a move, west gets its first file again, which makes it a replica of east."""
+    store.west.config.write_text(f"{store.west.config.read_text()}replicaof {store.east.host} 6379\nmasterauth sesame\n")
+    first = store.west.config.read_text()
+    store.manage(password=f"file:{write_file('password', 'sesame')}")
+    store.move()
+    store.west.config.write_text(first)
+    store.west.by_hand("restart")
+    store.client.await_writes()
+    store.await_whole()
+    store.west.ask("CONFIG", "REWRITE")
+    wait_for("Baton's line", lambda: store.west.config.read_text().endswith("replicaof 127.0.0.1 1\n"))
+
+
+@group.trial(with_redis())
+def configuration_cannot_be_written(store: Store[Redis]) -> None:
+    folder = mount_disk(ROOT / "etc", "1m")
+    for server in (store.east, store.west):
+        server.config.symlink_to(shutil.move(server.config, folder))
+    run("mount", "-o", "remount,ro", folder)
+    store.apply()
+    store.await_page("end " + str(store.east.config))
+    assert store.east.ask("EXISTS", "baton:lineage") == "0"
+    run("mount", "-o", "remount,rw", folder)
+    for server in (store.east, store.west):
+        server.config.write_text(f"{server.config.read_text()}replicaof 127.0.0.1 1\n")
+    run("mount", "-o", "remount,ro", folder)
+    store.await_whole()
+    store.move()
+    store.west.by_hand("restart")
+    store.client.await_writes()
+
+
+@group.trial(with_redis())
+def moves_while_the_copy_is_behind(store: Store[Redis]) -> None:
+    store.manage()
+    with frozen(*store.west.pids()):
+        store.client.await_writes(10)
+        name = store.cluster.json("service", "move", "shop", "--to", "west")["moves"][0]["run"]
+        store.client.await_writes(10)
+    store.cluster.finish(name)
+    store.swap()
+    store.await_whole()
+    assert not list(store.east.data.glob("*discarded*"))
+
+
+@group.trial(with_redis())
+def discarded_writes_are_kept(store: Store[Redis]) -> None:
+    store.manage()
+    store.pause_client()
+    store.world.cut("east")
+    store.east.ask("SET", "unsent", "precious")
+    store.client.turn.release()
+    wait_for("the failover", lambda: store.client.side() == "west")
+    store.world.heal("east")
+    store.swap()
+    store.await_whole()
+    assert store.east.ask("EXISTS", "unsent") == "0"
+    assert [b"precious" in file.read_bytes() for file in store.east.data.glob("baton.discarded-*")] == [True]
+
+
+@group.trial(with_redis())
+def flushed_and_full(store: Store[Redis]) -> None:
+    """Neither a flush nor a full memory removes the lineage."""
+    store.manage()
+    with store.client.turn:
+        store.east.ask("FLUSHALL")
+        store.client.writes.clear()
+        store.east.ask("CONFIG", "SET", "maxmemory", "1")
+        store.await_page("OOM")
+        store.east.ask("CONFIG", "SET", "maxmemory", "0")
+    store.await_whole()
+    assert "shop-move" not in store.cluster.baton("run", "list")
+    store.lose_primary()
+
+
+@group.trial(with_redis())
+def loads_slowly_or_not_at_all(store: Store[Redis]) -> None:
+    store.manage()
+    store.east.ask("EVAL", "for i = 1, 1000 do redis.call('SET', i, i) end", 0)
+    store.east.ask("CONFIG", "SET", "appendfsync", "always")
+    store.east.config.write_text(f"key-load-delay 10000\nloading-process-events-interval-bytes 1024\n{store.east.config.read_text()}")
+    store.east.ask("BGREWRITEAOF")
+    wait_for("the new file", lambda: "aof_rewrite_in_progress:0" in store.east.ask("INFO", "persistence"))
+    store.east.kill()
+    wait_for("a server that loads", lambda: "starting" in str(store.show()["sides"]))
+    store.await_whole()
+    with frozen(store.world.processes["agent", "west"].pid):
+        store.west.kill()
+        for file in store.west.data.rglob("*.aof"):
+            file.write_text("damaged\n" * 100)
+    store.client.await_writes()
+    store.await_whole()
+    assert list(store.west.data.glob("baton.discarded-*/append*"))
+
+
+@group.trial(with_redis())
+def refuses_other_setups(store: Store[Redis]) -> None:
+    store.manage()
+    for setting, value, usual in (("min-replicas-to-write", 1, 0), ("replica-read-only", "no", "yes")):
+        store.west.ask("CONFIG", "SET", setting, value)
+        store.require_refused_move(setting)
+        wait_for("a no", lambda: setting in store.cluster.baton("ready", "shop-move", check=False))
+        store.west.ask("CONFIG", "SET", setting, usual)
+
+
+@group.trial(partial(SecuredRedis, settings=FAST_COPIES + DURABLE), suite=Suite.CI)
+def secured(store: Store[Redis]) -> None:
+    """A port without TLS is a finding until the keeper closes it too."""
+    store.manage()
+    require_classed("redis", {name.replace("slave", "replica") for name in store.east.ask("CONFIG", "GET", "*").splitlines()[::2] if re.search(SETTINGS, name)})
+    store.west.ask("CONFIG", "SET", "port", 6380)
+    store.west.ask("CONFIG", "REWRITE")
+    store.move_and_protect(6380)
+    store.lose_primary()
+
+
+@group.trial(with_redis())
+def copy_differs_from_its_primary(store: Store[Redis]) -> None:
+    store.manage()
+    store.west.ask("CONFIG", "SET", "maxmemory", "100mb")
+    store.require_refused_move("maxmemory")
+    store.west.ask("CONFIG", "SET", "maxmemory", 0)
+    store.east.ask("ACL", "SETUSER", "app", "on", ">sesame", "~*", "+@all")
+    store.await_problem("the users app")
+    store.west.ask("ACL", "SETUSER", "app", "on", ">sesame", "~*", "+@all")
+    store.west.ask("CONFIG", "SET", "protected-mode", "yes")
+    store.await_problem("cannot log in as a client")
+    store.west.ask("CONFIG", "SET", "protected-mode", "no")
+    store.await_whole()
+    store.east.ask("ACL", "SETUSER", "default", "-replicaof")
+    pids = store.east.pids()[:1]
+    assert attempt(*store.cluster.command, "service", "move", "shop", "--to", "west", "--wait").returncode
+    assert store.east.pids()[:1] == pids
+    store.east.ask("ACL", "SETUSER", "default", "+@all")
