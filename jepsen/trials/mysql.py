@@ -215,9 +215,9 @@ def relay_log_cannot_be_applied(store: Store[MySql]) -> None:
     store.world.power_off("east")
     store.await_page("is down")
     assert store.west.sql("SELECT @@read_only") == "1"
-    store.west.sql(f"{unlogged} DELETE FROM shop.writes WHERE name = 'twice'; START REPLICA SQL_THREAD")
+    store.west.sql(f"{unlogged} DELETE FROM shop.writes WHERE name = 'twice'")
+    store.cluster.retry("service", "move", "shop", "--to", "west", "--accept-loss", "--wait")
     store.swap()
-    wait_for("the failover", lambda: store.client.side() == "west")
     store.boot("east")
 
 

@@ -72,7 +72,7 @@ pub(crate) trait Daemon {
         wait_until(|| {
             let has_ended = starter.as_mut().map(Child::try_wait).transpose()?.flatten().is_some();
             let Err(error) = self.probe() else { return Ok(true) };
-            if !has_cause(&error, &[Cause::Absent, Cause::Lost, Cause::Starting]) {
+            if !has_cause(&error, &[Cause::Absent, Cause::Silent, Cause::Lost, Cause::Starting]) {
                 return Err(error);
             }
             if self.processes().is_empty() && has_cause(&error, &[Cause::Absent]) {

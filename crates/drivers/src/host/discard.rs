@@ -19,7 +19,7 @@ pub(crate) fn remove(path: &Path) -> Result<()> {
 
 /// Moves entries of a directory into a new one inside it, whose name has this prefix and the time.
 pub(crate) fn set_aside(directory: &Path, prefix: &str, entries: &[PathBuf]) -> Result<PathBuf> {
-    let aside = directory.join(format!("{prefix}{}", UNIX_EPOCH.elapsed()?.as_secs()));
+    let aside = directory.join(format!("{prefix}{}", UNIX_EPOCH.elapsed()?.as_millis()));
     fs::create_dir(&aside).with_context(|| format!("cannot create {}", aside.display()))?;
     for entry in entries.iter().filter(|entry| entry.exists()) {
         files::rename(entry, &files::within(&aside, entry))?;

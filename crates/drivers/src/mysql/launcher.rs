@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 
 use super::session::Session;
 use super::side::Side;
@@ -16,7 +16,9 @@ use crate::host::unit::{self, Unit};
 use crate::host::{discard, files, program};
 
 /// It exists while Baton creates a database. The server ignores names that begin with a dot.
-const CREATING: &str = ".baton.creating";
+pub(super) const CREATING: &str = ".baton.creating";
+const DISCARDED: &str = ".baton.discarded-";
+const MAX_ATTEMPTS: usize = 3;
 /// The servers of packages have one of these built in.
 const USUAL_SOCKETS: [&str; 3] = ["/run/mysqld/mysqld.sock", "/var/lib/mysql/mysql.sock", "/tmp/mysql.sock"];
 
@@ -105,19 +107,28 @@ impl<'a> Launcher<'a> {
         if !data.is_dir() || !self.processes().is_empty() || !marker.exists() && !content()?.is_empty() {
             return Ok(());
         }
-        as_owner_of(data, || {
-            // A person may have filled the directory since the attempt that was killed.
+        // A person may have filled the directory meanwhile, so the remains of an attempt are never deleted.
+        let set_aside = || {
             if !content()?.is_empty() {
                 println!(
-                    "the earlier content is now in {}",
-                    discard::set_aside(data, ".baton.discarded-", &content()?)?.display()
+                    "the content is now in {}",
+                    discard::set_aside(data, DISCARDED, &content()?)?.display()
                 );
             }
+            anyhow::Ok(())
+        };
+        as_owner_of(data, || {
+            let attempts =
+                files::list(data)?.iter().filter(|path| files::name(path).starts_with(DISCARDED)).count();
+            ensure!(
+                attempts < MAX_ATTEMPTS,
+                "{attempts} attempts have failed; correct the cause, and remove {DISCARDED}* there"
+            );
+            set_aside()?;
             files::touch(&marker)?;
             let created = program::run(self.server()?.arg("--initialize-insecure"), |_| Ok(()));
             if created.is_err() {
-                // The directory was empty, so all of this comes from the program that has just failed.
-                content()?.iter().try_for_each(|path| discard::remove(path))?;
+                set_aside()?;
             }
             files::unlink(&marker).and(created)
         })

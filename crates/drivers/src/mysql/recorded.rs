@@ -101,7 +101,7 @@ fn a_side_keeps_its_data_only_if_the_primary_has_all_of_it() {
         ("a copy has stayed connected", "shop/1|N|", "executed=E:1-4", ("", false, true)),
         ("the primary has used a number again", "shop/1|E|", "executed=E:1-4", ("E:4", false, true)),
         ("a copy has a tagged write", "shop/2|E|", "executed=W:tag:1", ("W:tag:1", false, false)),
-        ("a copy has reset its log", "shop/2|E|W:1-5", "executed=E:9", ("", true, true)),
+        ("a copy has reset its log", "shop/2|E|W:1-5", "executed=E:9", ("", true, false)),
         ("another database", "blog/1|W|", "executed=W:1-6", ("W:6", false, false)),
         ("a database without GTIDs", "", "receiver=; executed=", ("", true, false)),
     ] {

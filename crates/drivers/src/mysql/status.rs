@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 
 use super::clients;
 use super::examine::require_setup;
-use super::launcher::Launcher;
+use super::launcher::{CREATING, Launcher};
 use super::ledger::Ledger;
 use super::promotion::{Promotion, record_events};
 use super::session::Session;
@@ -16,6 +16,7 @@ use super::synchronous::{Commits, SemiSync};
 use crate::call::Outputs;
 use crate::failure::{Cause, has_cause};
 use crate::host::daemon::Daemon;
+use crate::host::files;
 use crate::lineage;
 
 pub(super) fn status(side: &Side) -> Result<Outputs> {
@@ -41,6 +42,8 @@ fn of_running(side: &Side) -> Result<Outputs> {
         is_complete || state.is_primary(),
         "Baton is still reading the replica's own transactions in its binary log"
     );
+    // A database that runs is whole, whoever has put it there.
+    _ = files::unlink(&state.data.join(CREATING));
     if !state.is_guarded {
         // A server that restarts takes no writes until Baton has seen its data. A full disk must not hide its role.
         _ = session.run("SET PERSIST_ONLY super_read_only = ON");

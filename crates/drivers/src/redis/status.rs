@@ -30,11 +30,14 @@ fn of_running(side: &Side) -> Result<Outputs> {
     }
     let mark = Mark::read(side, session)?;
     side.guard_restarts();
+    // A copy keeps its plain connection when the service changes to TLS.
+    let follows = mark.follows
+        && (side.values.get("tls").is_empty() || session.settings()?.get("tls-replication") == "yes");
     Ok(vec![
         ("role", if mark.is_primary { "primary" } else { "standby" }.to_owned()),
         ("lineage", mark.lineage),
         ("position", mark.position.to_string()),
-        ("follows", mark.follows.to_string()),
+        ("follows", follows.to_string()),
         ("committed", mark.committed.to_string()),
     ])
 }

@@ -91,6 +91,9 @@ fn await_replication(Pair { own, primary, .. }: &mut Pair<'_>) -> Result<Replica
     loop {
         own.applies_within(&goal, 1)?;
         let (state, wanted) = (State::read(own)?, State::read(primary)?.promotion.lineage);
+        let applied = goal.shared_with(&state.executed).count();
+        // A long transaction may still fail. A backup may keep the applier stopped.
+        let gets_on = applied > 0 || goal.is_empty() || state.applier == Thread::Stopped;
         match (state.receiver, state.applier) {
             (_, Thread::Failed { code, text, .. })
                 if NO_ROOM.contains(&code) || is_disk_full(&state.data)? =>
@@ -102,14 +105,16 @@ fn await_replication(Pair { own, primary, .. }: &mut Pair<'_>) -> Result<Replica
                 return Ok(Replication::NeedsClone(text));
             }
             (Thread::Failed { text, .. }, _) => bail!("the copy cannot receive: {text}"),
-            (Thread::Running, _) if state.promotion.lineage == wanted => return Ok(Replication::Works),
+            (Thread::Running, _) if gets_on && state.promotion.lineage == wanted => {
+                return Ok(Replication::Works);
+            }
             (Thread::Running, Thread::Running) => connected = Instant::now(),
             _ => ensure!(
                 connected.elapsed() < CONNECT_PATIENCE,
                 "the replication of the copy does not start; read its error log"
             ),
         }
-        progress.report(goal.shared_with(&state.executed).count(), CATCHING_UP);
+        progress.report(applied, CATCHING_UP);
         sleep(Duration::from_millis(50))?;
     }
 }

@@ -52,7 +52,8 @@ impl Surplus {
             transactions: own.executed.minus(shared).minus(&ledger.harmless),
             is_unknown: ledger.has_gone_back || own.has_forgotten() || is_stranger,
             is_announced: lineage::database(lineage) == lineage::database(wanted)
-                && primary.executed.contains(&ledger.errant(own)),
+                && primary.executed.contains(&ledger.errant(own))
+                && (own.is_writer() || !own.has_forgotten()),
         }
     }
 
