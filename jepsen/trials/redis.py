@@ -26,9 +26,10 @@ group: Group[Store[Redis]] = Group("redis", redis.NEEDS, Store, Store.require_al
 
 @group.trial(with_redis("save ''"), suite=Suite.CI)
 def restarts_without_its_data(store: Store[Redis]) -> None:
-    """A supervisor is faster than Baton, and the copy would fetch the empty data set at once."""
+    """A supervisor is faster than Baton, and the copy would fetch the empty data set at once. The server has just removed Baton's line."""
     store.manage()
     store.pause_client()
+    store.east.ask("CONFIG", "REWRITE")
     store.east.kill()
     store.east.by_hand("start")
     store.client.turn.release()

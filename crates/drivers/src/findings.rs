@@ -99,12 +99,15 @@ pub(crate) fn outputs(findings: Vec<Finding>) -> Outputs {
     vec![(finding::OUTPUT, Vec::from_iter(findings.iter().map(Finding::to_string)).join("\n"))]
 }
 
-/// Refuses the verb unless the file accepts all of these findings.
+/// Refuses a server unless the file accepts all of these findings. Accepting one rarely helps, so the message does not offer that.
 pub(crate) fn require_accepted(values: &Values, findings: &[Finding]) -> Result<()> {
     let open = findings.iter().filter(|finding| !finding.is_accepted(|name| values.get(name)));
-    let advice = Vec::from_iter(open.map(Finding::advice));
-    if !advice.is_empty() {
-        refuse!("{}", advice.join(". Also, "));
+    refuse_for(open.map(|finding| finding.text.clone()).collect())
+}
+
+fn refuse_for(reasons: Vec<String>) -> Result<()> {
+    if !reasons.is_empty() {
+        refuse!("{}", reasons.join(". Also, "));
     }
     Ok(())
 }
@@ -122,7 +125,7 @@ pub(crate) fn permit_move(values: &Values, findings: Result<Vec<Finding>>) -> Re
     for finding in others {
         println!("goes on despite this: {}", finding.text);
     }
-    require_accepted(values, &refusing)
+    refuse_for(refusing.iter().map(Finding::advice).collect())
 }
 
 #[cfg(test)]

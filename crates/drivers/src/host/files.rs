@@ -93,12 +93,8 @@ pub(crate) fn write(path: &Path, bytes: &[u8]) -> Result<()> {
 /// Replaces a mark of `status` in one step, without a sync. It follows no link, and a full disk leaves the old mark.
 pub(crate) fn write_mark(path: &Path, text: &str) {
     let write = || {
-        let mut builder = tempfile::Builder::new();
-        let mut draft = builder
-            .prefix(".baton")
-            .permissions(Permissions::from_mode(0o644))
-            .tempfile_in(path.parent()?)
-            .ok()?;
+        let mut draft = tempfile::Builder::new().prefix(".baton").tempfile_in(path.parent()?).ok()?;
+        draft.as_file().set_permissions(Permissions::from_mode(0o644)).ok()?;
         writeln!(draft, "{text}").ok()?;
         draft.persist(path).ok()
     };

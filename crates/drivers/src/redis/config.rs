@@ -7,11 +7,13 @@ use anyhow::{Context, Result, ensure};
 use crate::fields::Fields;
 use crate::host::files;
 
+/// The extension of the file that repeats Baton's line.
+pub(super) const GUARD: &str = "baton";
 const MAX_DEPTH: usize = 16;
 const DEFAULTS: [(&str, &str); 3] =
     [("dbfilename", "dump.rdb"), ("appendfilename", "appendonly.aof"), ("appenddirname", "appendonlydir")];
 
-/// The last value of each directive, from this file and those that it includes.
+/// The last value of each directive, from this file and those that it includes, except Baton's own.
 pub(super) fn read(file: &Path) -> Result<Fields> {
     let mut directives = Fields(DEFAULTS.map(|(name, value)| (name.to_owned(), value.to_owned())).into());
     add_file(&mut directives, file, 0)?;
@@ -24,6 +26,7 @@ fn add_file(directives: &mut Fields, file: &Path, depth: usize) -> Result<()> {
     for (name, value) in text.lines().filter_map(|line| line.trim().split_once(char::is_whitespace)) {
         let value = value.trim_start().trim_matches(['"', '\'']);
         match name.to_lowercase().as_str() {
+            "include" if Path::new(value) == file.with_added_extension(GUARD) => {}
             "include" => {
                 // The server changes its directory as soon as it reads `dir`.
                 let pattern = Path::new(directives.get("dir")).join(value);

@@ -64,13 +64,26 @@ impl Side {
     pub(super) fn guard_restarts(&self) {
         const COMMENT: &str =
             "# The server starts as a replica of nobody. Baton checks its data, and then gives it its role.";
-        if !self.is_guarded()
-            && let Ok(mut file) = File::options().append(true).open(&self.config)
-        {
-            _ = file
-                .write_all(format!("\n{COMMENT}\n{}\n", FOLLOW_NOBODY.join(" ")).as_bytes())
-                .and_then(|()| file.sync_all());
+        if self.is_guarded() {
+            return;
         }
+        let Ok(mut file) = File::options().append(true).open(&self.config) else { return };
+        let line = FOLLOW_NOBODY.join(" ");
+        let include = self.add_guard_file(&line).unwrap_or_default();
+        _ = file
+            .write_all(format!("\n{COMMENT}\n{include}{line}\n").as_bytes())
+            .and_then(|()| file.sync_all());
+    }
+
+    /// `CONFIG REWRITE` on a primary removes the line, and keeps an `include`. Returns that, unless the configuration has it.
+    fn add_guard_file(&self, line: &str) -> Option<String> {
+        let guard = self.config.with_added_extension(config::GUARD);
+        let name = guard.to_str().filter(|name| !name.contains(['"', '\\', '*', '?', '[']))?;
+        files::write_mark(&guard, line);
+        // The server does not start without a file that it includes.
+        files::sync(&guard).and(files::sync(guard.parent()?)).ok()?;
+        let include = format!("include \"{name}\"\n");
+        (!files::read(&self.config).ok()??.contains(&include)).then_some(include)
     }
 
     pub(super) fn start(&self) -> Result<()> {
