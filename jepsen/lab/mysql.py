@@ -43,9 +43,12 @@ class MySql(Daemon):
     def begin(self, primary: Self | None, is_synchronous: bool = False) -> None:
         """Baton makes the copies."""
         if not primary:
-            run(BIN / "mysqld", f"--defaults-file={self.config}", "--initialize-insecure")
-            self.by_hand("start")
+            self.create()
             self.sql(USERS)
+
+    def create(self) -> None:
+        run(BIN / "mysqld", f"--defaults-file={self.config}", "--initialize-insecure")
+        self.by_hand("start")
 
     def service(self, servers: list[Self], is_synchronous: bool = False) -> Json:
         values = {"bin": str(BIN), "user": "baton", "password": f"file:{write_file('password', PASSWORD)}", "scratch": str(ROOT), "synchronous": is_synchronous}

@@ -95,6 +95,13 @@ def semi_synchronous(store: Store[MySql]) -> None:
 
 
 @group.trial(MySql)
+def second_side_is_a_new_server(store: Store[MySql]) -> None:
+    store.west.create()
+    store.manage()
+    assert not PAGES.exists(), PAGES.read_text()
+
+
+@group.trial(MySql)
 def synchronous_from_nothing(store: Store[MySql]) -> None:
     store.manage(synchronous=True)
     store.move()
@@ -119,7 +126,9 @@ def other_storage_engine(store: Store[MySql]) -> None:
 def errant_transaction(store: Store[MySql]) -> None:
     """It must not make the copy look newer than the primary."""
     store.manage()
-    store.west.sql("SET GLOBAL super_read_only = OFF; " + "".join(f"INSERT INTO shop.writes VALUES ('errant-{number}');" for number in range(200)))
+    # The agent would make the copy read-only again between these writes.
+    with frozen(store.world.processes["agent", "west"].pid):
+        store.west.sql("SET GLOBAL super_read_only = OFF; " + "".join(f"INSERT INTO shop.writes VALUES ('errant-{number}');" for number in range(200)))
     store.await_page("that east lacks")
     store.client.await_writes()
     store.cluster.baton("service", "discard", "shop", "west", "--reason", "a mistake")

@@ -158,6 +158,12 @@ pub(super) fn of_server(values: &Values, own: &Server) -> Vec<Finding> {
     let others = [
         own.uncloned_tables(),
         when(
+            values.has("synchronous") && settings.get("relay_log_recovery") == "ON",
+            Risk,
+            "relay_log_recovery",
+            "as a copy it drops confirmed commits at a restart; turn relay_log_recovery off",
+        ),
+        when(
             settings.get("binlog_format") == "STATEMENT",
             Risk,
             "binlog_format",

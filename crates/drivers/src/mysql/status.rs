@@ -49,8 +49,12 @@ fn of_running(side: &Side) -> Result<Outputs> {
         _ = session.run("SET PERSIST_ONLY super_read_only = ON");
     }
     let is_errant = !state.is_primary() && !ledger.errant(&state).is_empty();
+    // A package starts a new server writable. It is no primary, because it has neither a transaction nor Baton's user.
+    let is_new = state.executed.is_empty()
+        && state.promotion.lineage.is_empty()
+        && !session.get("CURRENT_USER()")?.starts_with(&format!("{}@", side.values.get("user")));
     let last = kept.clone().unwrap_or_default();
-    let mut outputs = if state.is_primary() {
+    let mut outputs = if state.is_primary() && !is_new {
         of_primary(side, session, &mut state, last)?
     } else {
         of_standby(side, session, &mut state, last)?
@@ -97,7 +101,13 @@ fn of_standby(side: &Side, session: &mut Session, state: &mut State, kept: Promo
         && SemiSync::read(session)?.suits_copy(&side.values);
     outputs.push(("follows", follows.to_string()));
     outputs.extend(backup.map(|id| {
-        ("warning", format!("its applier is stopped, and Baton waits for the backup in the session {id}"))
+        (
+            "warning",
+            format!(
+                "the applier in {} is stopped, and Baton waits for the backup in the session {id}",
+                side.values.get("region")
+            ),
+        )
     }));
     if follows && !state.is_super_read_only {
         _ = session.run("SET GLOBAL super_read_only = ON");

@@ -57,6 +57,8 @@ pub(super) fn connect(pair: &mut Pair<'_>) -> Result<Replication> {
         ("SOURCE_PORT", address.port.to_string()),
         ("SOURCE_USER", quote(side.values.get("user"))),
         ("SOURCE_PASSWORD", quote(side.password())),
+        // Newer servers would give up after ten seconds.
+        ("SOURCE_RETRY_COUNT", "86400".to_owned()),
         ("SOURCE_SSL", u8::from(has_tls).to_string()),
     ];
     options.extend(
