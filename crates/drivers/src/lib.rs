@@ -9,7 +9,7 @@
 //! | How does a verb report progress, wait, and notice that it is ended? | `progress`, `runtime` |
 //! | Which user runs it? Which processes and units does a server have? | `host` |
 //! | How do drivers and the agent's actions connect? | `net` |
-//! | How does a driver hold an answer, or the reason why it has none? | `fields`, `failure` |
+//! | How does a driver wait for an answer, and hold it or its failure? | `client`, `fields`, `failure` |
 //! | Which findings do drivers share, and which refuse a verb? | `findings` |
 //! | How does a server without timelines name its history? | `lineage` |
 //! | How does an agent send the canary of a driver? | `canary` |
@@ -17,6 +17,7 @@
 
 mod call;
 pub mod canary;
+mod client;
 mod exit;
 mod failure;
 mod fields;

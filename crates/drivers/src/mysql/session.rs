@@ -8,42 +8,31 @@ use super::connection::Connection;
 use super::gtid::Gtids;
 use super::side::Side;
 use crate::call::Address;
-use crate::failure::{Failure, has_code};
+use crate::client::BlockingClient;
+use crate::failure::has_code;
 use crate::fields::Fields;
-use crate::runtime::{block_on, block_while, within};
-
-const LOGIN_PATIENCE: Duration = Duration::from_secs(3);
+use crate::runtime::{block_on, within};
 
 pub(super) struct Session {
-    /// It is gone after a request without an answer, because that answer could still come.
-    connection: Option<Connection>,
-    name: String,
+    client: BlockingClient<Connection>,
     patience: Duration,
-    pub(super) version: [u16; 3],
+    version: [u16; 3],
 }
 
 impl Session {
     pub(super) fn local(side: &Side) -> Result<Session> {
-        Session::open(&side.socket.display().to_string(), Connection::by_socket(&side.values, &side.socket))
+        BlockingClient::open(side.socket.display(), Connection::by_socket(&side.values, &side.socket))
+            .map(Session::new)
     }
 
     pub(super) fn remote(side: &Side, address: &Address) -> Result<Session> {
-        Session::open(
-            &address.to_string(),
-            Connection::by_tcp(&side.values, address, side.values.get("user")),
-        )
+        BlockingClient::open(address, Connection::by_tcp(&side.values, address, side.values.get("user")))
+            .map(Session::new)
     }
 
-    fn open(place: &str, login: impl Future<Output = Result<Connection, Failure>>) -> Result<Session> {
-        let name = format!("the server at {place}");
-        let connection = block_while(login, within(LOGIN_PATIENCE)).and_then(|done| Ok(done?));
-        let connection = connection.with_context(|| format!("cannot log in to {name}"))?;
-        Ok(Session {
-            version: connection.version(),
-            connection: Some(connection),
-            name,
-            patience: Duration::from_secs(5),
-        })
+    fn new(client: BlockingClient<Connection>) -> Session {
+        let version = client.connection.as_ref().map(Connection::version).unwrap_or_default();
+        Session { client, patience: Duration::from_secs(5), version }
     }
 
     pub(super) fn waiting(mut self, seconds: u64) -> Session {
@@ -56,11 +45,10 @@ impl Session {
         sql: &str,
         watch: impl FnMut(Duration) -> Result<()>,
     ) -> Result<Vec<Fields>> {
-        let context = || format!("{} fails", self.name);
-        let mut connection = self.connection.take().ok_or_else(Failure::silence).with_context(context)?;
-        let answer = block_while(connection.query(sql), watch).with_context(context)?;
-        self.connection = Some(connection);
-        answer.with_context(context)
+        let name = sql
+            .split_whitespace()
+            .find(|word| word.len() > 1 && word.bytes().all(|sign| sign.is_ascii_uppercase()));
+        self.client.request(name.unwrap_or("a query"), async |connection| connection.query(sql).await, watch)
     }
 
     pub(super) fn rows(&mut self, sql: &str) -> Result<Vec<Fields>> {
@@ -72,7 +60,7 @@ impl Session {
     }
 
     pub(super) fn row(&mut self, sql: &str) -> Result<Fields> {
-        self.rows(sql)?.pop().with_context(|| format!("{} has answered without a row", self.name))
+        self.rows(sql)?.pop().context("the server has answered without a row")
     }
 
     /// The row of one of Baton's tables, which may not exist.
@@ -158,7 +146,7 @@ impl Session {
 
 impl Drop for Session {
     fn drop(&mut self) {
-        if let Some(connection) = self.connection.take() {
+        if let Some(connection) = self.client.connection.take() {
             _ = block_on(connection.close());
         }
     }

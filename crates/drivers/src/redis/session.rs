@@ -8,37 +8,23 @@ use redis::FromRedisValue;
 use super::connection::Connection;
 use super::side::Side;
 use crate::call::Address;
-use crate::failure::Failure;
+use crate::client::BlockingClient;
 use crate::fields::Fields;
-use crate::runtime::{block_while, within};
+use crate::runtime::within;
 
 const PATIENCE: Duration = Duration::from_secs(3);
 
-pub(super) struct Session {
-    /// It is gone after a request without an answer, because that answer could still come.
-    connection: Option<Connection>,
-    name: String,
-}
+pub(super) struct Session(BlockingClient<Connection>);
 
 impl Session {
     pub(super) fn local(side: &Side) -> Result<Session> {
-        Session::open(&side.socket.display().to_string(), Connection::by_socket(&side.values, &side.socket))
+        BlockingClient::open(side.socket.display(), Connection::by_socket(&side.values, &side.socket))
+            .map(Session)
     }
 
     pub(super) fn remote(side: &Side, address: &Address) -> Result<Session> {
-        Session::open(
-            &address.to_string(),
-            Connection::by_tcp(&side.values, address, side.values.get("user")),
-        )
-    }
-
-    fn open(place: &str, login: impl Future<Output = Result<Connection, Failure>>) -> Result<Session> {
-        let name = format!("the server at {place}");
-        let connection = block_while(login, within(PATIENCE)).and_then(|done| Ok(done?));
-        Ok(Session {
-            connection: Some(connection.with_context(|| format!("cannot log in to {name}"))?),
-            name,
-        })
+        BlockingClient::open(address, Connection::by_tcp(&side.values, address, side.values.get("user")))
+            .map(Session)
     }
 
     pub(super) fn ask_while<T: FromRedisValue>(
@@ -46,11 +32,7 @@ impl Session {
         words: &[&str],
         watch: impl FnMut(Duration) -> Result<()>,
     ) -> Result<T> {
-        let context = || format!("{} fails on {}", words[0], self.name);
-        let mut connection = self.connection.take().ok_or_else(Failure::silence).with_context(context)?;
-        let answer = block_while(connection.ask(words), watch).with_context(context)?;
-        self.connection = Some(connection);
-        answer.with_context(context)
+        self.0.request(words[0], async |connection| connection.ask(words).await, watch)
     }
 
     pub(super) fn ask<T: FromRedisValue>(&mut self, words: &[&str]) -> Result<T> {
