@@ -1,6 +1,7 @@
 """The driver `mysql` in the setups of production. The stories of `scripts/failovers` have the faults of hosts and networks."""
 
 import re
+import signal
 import subprocess
 
 from lab import mysql
@@ -96,8 +97,12 @@ def semi_synchronous(store: Store[MySql]) -> None:
 
 @group.trial(MySql)
 def second_side_is_a_new_server(store: Store[MySql]) -> None:
+    """It was started twice. The second process waits for the files, and would corrupt them after the clone."""
     store.west.create()
+    duplicate = subprocess.Popen([*inside("west"), mysql.BIN / "mysqld", f"--defaults-file={store.west.config}"])
+    wait_for("the second process", lambda: "Unable to lock" in (ROOT / "server-west.log").read_text())
     store.manage()
+    assert duplicate.poll() == -signal.SIGKILL
     assert not PAGES.exists(), PAGES.read_text()
 
 

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
+use rustix::process::Signal;
 
 use super::session::Session;
 use super::side::Side;
@@ -46,18 +47,22 @@ pub(super) fn parse_options(printed: &str) -> Fields {
     Fields(pairs.map(|(name, value)| (name.replace('-', "_"), value.trim().to_owned())).collect())
 }
 
+/// The server that the lock file of the socket names.
+fn socket_owner(side: &Side) -> Result<Option<Process>> {
+    let lock = files::read(&side.socket.with_added_extension("lock"))?;
+    Ok(lock
+        .and_then(|text| text.trim().parse().ok())
+        .map(Process)
+        .filter(|process| process.name() == "mysqld"))
+}
+
 impl<'a> Launcher<'a> {
     /// Files that cannot be read must not hide a server that runs, or one that has stopped.
     pub(super) fn find(side: &'a Side) -> Result<Launcher<'a>> {
         let options = read_options(side, side.values.get("config")).unwrap_or_default();
-        let lock = files::read(&side.socket.with_added_extension("lock"))?;
-        let named = lock
-            .and_then(|text| text.trim().parse().ok())
-            .map(Process)
-            .filter(|process| process.name() == "mysqld");
         // After a boot, the id may belong to another server.
         let is_listening = || std::os::unix::net::UnixStream::connect(&side.socket).is_ok();
-        let data = match named.and_then(Process::directory) {
+        let data = match socket_owner(side)?.and_then(Process::directory) {
             Some(directory)
                 if !files::is_same(&directory, options.get("datadir").as_ref()) && is_listening() =>
             {
@@ -94,7 +99,21 @@ impl<'a> Launcher<'a> {
                 );
             }
             Ok(())
-        })
+        })?;
+        self.end_duplicates()
+    }
+
+    /// A server that was started at the same time waits for the files of the first. If it gets them after a clone, it corrupts them.
+    pub(super) fn end_duplicates(&self) -> Result<()> {
+        let all = self.processes();
+        let Some(server) = socket_owner(self.side)?.filter(|server| all.contains(server)) else {
+            return Ok(());
+        };
+        for other in all.into_iter().filter(|other| *other != server && !other.children().contains(&server)) {
+            println!("ended the process {}, which was waiting for the files of the server", other.0);
+            other.signal(Signal::KILL);
+        }
+        Ok(())
     }
 
     /// Creates a database in an empty directory, because only a running server can take a clone.

@@ -64,6 +64,7 @@ pub(super) fn clone(pair: &mut Pair<'_>, _: Saved) -> Result<()> {
         own.run(&format!("SET GLOBAL clone_ssl_ca = {}", quote(values.get("tls"))))?;
     }
 
+    launcher.end_duplicates()?;
     let (before, watcher) = (launcher.processes(), &mut Session::local(side)?);
     let sql = format!(
         "CLONE INSTANCE FROM {}@{}:{} IDENTIFIED BY {}",
@@ -74,6 +75,7 @@ pub(super) fn clone(pair: &mut Pair<'_>, _: Saved) -> Result<()> {
     );
     let mut has_primary = true;
     let cloned = own.rows_while(&sql, |_| {
+        launcher.end_duplicates()?;
         let row = watcher.row(PROGRESS).unwrap_or_default();
         progress.report_of(
             row.number("done").unwrap_or(0),
