@@ -1,6 +1,7 @@
 //! The verb `examine`. It collects facts, and changes nothing.
 
 use std::path::Path;
+use std::time::Duration;
 
 use anyhow::Result;
 use baton_plan::finding::Finding;
@@ -8,6 +9,7 @@ use baton_plan::finding::FindingKind::{Risk, Unfit};
 
 use super::findings::{self, Server};
 use super::launcher::Launcher;
+use super::promotion::Promotion;
 use super::session::Session;
 use super::side::Side;
 use crate::exit::refuse;
@@ -15,22 +17,23 @@ use crate::failure::{Cause, has_cause};
 use crate::findings::{of_unit, require_accepted, when};
 use crate::host::daemon::Daemon;
 use crate::host::{files, owner, unit};
+use crate::runtime::within;
 
 const MIN_VERSION: [u16; 3] = [8, 0, 17];
 const MIN_FREE_BYTES: u64 = 16 << 20;
 /// A server with very many tables needs seconds to list them.
-const PATIENCE_S: u64 = 20;
+const LISTING_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A copy is compared with its primary, so this fails without one, and the earlier findings stand.
 pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
-    let (values, session) = (&side.values, &mut Session::local(side)?.waiting(PATIENCE_S));
+    let (values, session) = (&side.values, &mut Session::local(side)?);
     let own = read_server(session)?;
     let mut all = of_setup(side, &own)?;
     all.extend(findings::of_server(values, &own));
     all.extend(findings::of_grants(values, &session.column("SHOW GRANTS")?));
     all.extend(of_host(side, own.settings.get("datadir").as_ref())?);
     if !values.is_primary()? {
-        let primary = read_server(&mut Session::remote(side, &values.primary()?)?.waiting(PATIENCE_S))?;
+        let primary = read_server(&mut Session::remote(side, &values.primary()?)?)?;
         all.extend(findings::of_copy(&own, &primary)?);
         all.extend(
             findings::clone_obstacle(values, &own, &primary)?
@@ -50,13 +53,22 @@ pub(super) fn require_setup(side: &Side, session: &mut Session) -> Result<()> {
     require_accepted(&side.values, &of_setup(side, &read_server(session)?)?)
 }
 
+/// The same for a server that Baton has never changed. Any other has the file of its last promotion, which this returns.
+pub(super) fn require_first_setup(side: &Side, session: &mut Session) -> Result<Option<Promotion>> {
+    let kept = Promotion::read_file(Path::new(&session.get("@@datadir")?))?;
+    if kept.is_none() {
+        require_setup(side, session)?;
+    }
+    Ok(kept)
+}
+
 pub(super) fn read_server(session: &mut Session) -> Result<Server> {
     let mut settings = session.show("SHOW GLOBAL VARIABLES")?;
     if settings.get("version").contains("MariaDB") || settings.version("version")? < MIN_VERSION {
         refuse!("the server has version {}, and Baton needs MySQL 8.0.17 or later", settings.get("version"));
     }
     settings.0.append(&mut session.log_status()?.0);
-    Ok(Server::new(settings, session.rows(include_str!("examine.sql"))?))
+    Ok(Server::new(settings, session.rows_while(include_str!("examine.sql"), within(LISTING_TIMEOUT))?))
 }
 
 fn of_setup(side: &Side, own: &Server) -> Result<Vec<Finding>> {

@@ -15,7 +15,8 @@ use anyhow::{Result, bail, ensure};
 use self::channel::Replication;
 use self::surplus::Surplus;
 use super::clients;
-use super::examine::require_setup;
+use super::examine::{require_first_setup, require_setup};
+use super::gtid::Gtids;
 use super::launcher::Launcher;
 use super::ledger::Ledger;
 use super::session::Session;
@@ -50,6 +51,7 @@ pub(super) fn follow(side: &Side) -> Result<()> {
             refuse!("this server has the {name} of the primary; give it its own");
         }
     }
+    require_first_setup(side, &mut pair.own)?;
     let (own, ledger) = pair.observe()?;
     // A server without a channel is a former primary, or has an unfinished clone.
     let is_copy = own.receiver != Thread::Missing && !own.is_primary();
@@ -76,7 +78,7 @@ fn rejoin(pair: &mut Pair<'_>) -> Result<()> {
     let primary = State::read(&mut pair.primary)?;
     // A former primary may have logged a `FLUSH` after its last write.
     let unshared = Surplus::of(&own, &ledger, &primary).transactions.of_server(&own.uuid);
-    wait_until(|| ledger.classify(&mut pair.own, &unshared))?;
+    pair.classify(&mut ledger, &unshared)?;
     let surplus = Surplus::of(&own, &ledger, &primary);
     let saved = surplus.save(pair, &own)?;
     let cause = if own.promotion.lineage.is_empty() && own.receiver == Thread::Missing {
@@ -103,11 +105,16 @@ fn rejoin(pair: &mut Pair<'_>) -> Result<()> {
 
 impl Pair<'_> {
     fn observe(&mut self) -> Result<(State, Ledger)> {
-        loop {
-            if let (state, ledger, true) = Ledger::observe(&mut self.own)? {
-                return Ok((state, ledger));
-            }
-        }
+        let (state, mut ledger, _) = Ledger::observe(&mut self.own)?;
+        self.classify(&mut ledger, &state.own_transactions())?;
+        Ok((state, ledger))
+    }
+
+    fn classify(&mut self, ledger: &mut Ledger, transactions: &Gtids) -> Result<()> {
+        wait_until(|| {
+            self.primary.run("DO 0")?;
+            ledger.classify(&mut self.own, transactions)
+        })
     }
 
     fn await_backup(&mut self) -> Result<()> {

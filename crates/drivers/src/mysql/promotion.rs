@@ -34,7 +34,7 @@ impl Promotion {
     }
 
     /// The copy in the data directory, which stands in for a table that somebody has dropped. A power cut can leave it empty.
-    pub(super) fn kept(data: &Path) -> Result<Option<Promotion>> {
+    pub(super) fn read_file(data: &Path) -> Result<Option<Promotion>> {
         let parse = |text: &str| {
             let (lineage, rest) = text.split_once('|')?;
             let (writer, base) = rest.split_once('|')?;

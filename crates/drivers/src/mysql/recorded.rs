@@ -35,7 +35,7 @@ fn state(version: u32, name: &str, promotion: &str, changes: &str) -> State {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join(crate::lineage::FILE), spell(promotion) + "\n").unwrap();
     State::parse(
-        Promotion::kept(folder.path()).unwrap().unwrap(),
+        Promotion::read_file(folder.path()).unwrap().unwrap(),
         &rows(version, name).remove(0).with(&spell(changes)),
     )
     .unwrap()

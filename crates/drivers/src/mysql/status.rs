@@ -1,11 +1,9 @@
 //! The verb `status`.
 
-use std::path::Path;
-
 use anyhow::{Result, ensure};
 
 use super::clients;
-use super::examine::require_setup;
+use super::examine::require_first_setup;
 use super::launcher::{CREATING, Launcher};
 use super::ledger::Ledger;
 use super::promotion::{Promotion, record_events};
@@ -32,11 +30,7 @@ pub(super) fn status(side: &Side) -> Result<Outputs> {
 
 fn of_running(side: &Side) -> Result<Outputs> {
     let session = &mut Session::local(side)?;
-    let kept = Promotion::kept(Path::new(&session.get("@@datadir")?))?;
-    // Baton changes nothing in a server that it cannot manage.
-    if kept.is_none() {
-        require_setup(side, session)?;
-    }
+    let kept = require_first_setup(side, session)?;
     let (mut state, ledger, is_complete) = Ledger::observe(session)?;
     ensure!(
         is_complete || state.is_primary(),

@@ -99,7 +99,9 @@ fn hand_over(side: &Side, session: &mut Session) -> Result<()> {
     locked.context("the primary cannot become read-only")?;
     // The closed port will cut the replication too.
     let last = session.executed()?;
-    let has_all = holds_within(Duration::from_secs(5), || Ok(State::read(copy)?.known().contains(&last)))?;
+    let has_all = holds_within(Duration::from_secs(5), || {
+        Ok(State::read(copy)?.available_transactions().contains(&last))
+    })?;
     ensure!(has_all, "the copy at {address} has not received the last transactions within five seconds");
     Ok(())
 }

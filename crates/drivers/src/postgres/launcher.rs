@@ -5,7 +5,6 @@ use std::process::{Child, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context, Error, Result, anyhow};
-use rustix::fs::{Access, access};
 use rustix::process::Signal;
 
 use super::config::{AutoConf, Config};
@@ -56,7 +55,7 @@ impl<'a> Launcher<'a> {
         if let Some(file) = files::matching(DEBIAN_CONFIGS).find(is_own) {
             let cluster =
                 Vec::from_iter(file.iter().skip(3).take(2).map(|part| part.to_string_lossy())).join("-");
-            if access("/var/log/postgresql", Access::WRITE_OK).is_ok() {
+            if files::is_writable("/var/log/postgresql".as_ref()) {
                 launcher.log = format!("/var/log/postgresql/postgresql-{cluster}.log").into();
             }
             launcher.unit = Some(Unit(format!("postgresql@{cluster}.service")));

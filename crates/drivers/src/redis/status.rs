@@ -32,7 +32,11 @@ fn of_running(side: &Side) -> Result<Outputs> {
     side.guard_restarts();
     // A copy keeps its plain connection when the service changes to TLS.
     let follows = mark.follows
-        && (side.values.get("tls").is_empty() || session.settings()?.get("tls-replication") == "yes");
+        && (side.values.get("tls").is_empty()
+            || session
+                .ask::<Vec<String>>(&["CONFIG", "GET", "tls-replication"])?
+                .pop()
+                .is_some_and(|value| value == "yes"));
     Ok(vec![
         ("role", if mark.is_primary { "primary" } else { "standby" }.to_owned()),
         ("lineage", mark.lineage),

@@ -25,6 +25,8 @@ const COPYING: &str = "copying the primary";
 const NO_SUPERVISOR: &str = "3707";
 /// A primary gives one clone at a time.
 const DONATIONS: &str = "SELECT 1 FROM information_schema.processlist WHERE command = 'clone'";
+const DONATED_BYTES: &str = "SELECT SUM(CAST(variable_value AS UNSIGNED)) FROM performance_schema.status_by_thread
+    JOIN performance_schema.threads USING (thread_id) WHERE processlist_command = 'clone' AND variable_name = 'Bytes_sent'";
 const PROGRESS: &str =
     "SELECT SUM(data) AS done, SUM(estimate) AS total FROM performance_schema.clone_progress";
 
@@ -43,7 +45,7 @@ pub(super) fn clone(pair: &mut Pair<'_>, _: Saved) -> Result<()> {
     own.install_plugin("clone", "mysql_clone.so")?;
     let mut progress = Progress::begin(COPYING, None);
     wait_until(|| {
-        let sent = primary.show("SHOW GLOBAL STATUS LIKE 'Bytes_sent'")?.number("bytes_sent")?;
+        let sent = primary.get(DONATED_BYTES)?.parse().unwrap_or(0);
         progress.report(sent, "waiting for another clone of the primary");
         Ok(primary.column(DONATIONS)?.is_empty())
     })?;

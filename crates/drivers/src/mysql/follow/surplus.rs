@@ -43,7 +43,7 @@ impl Surplus {
         let has_stayed = own.source == primary.uuid && own.promotion.writer != primary.uuid;
         // After a promotion, the primary may have used the numbers of lost transactions again.
         let shared = if lineage.is_empty() || lineage == wanted || has_stayed {
-            &primary.known()
+            &primary.available_transactions()
         } else {
             &primary.promotion.base
         };

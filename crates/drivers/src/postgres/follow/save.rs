@@ -5,7 +5,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
-use rustix::fs::{Access, access};
 
 use crate::call::Outputs;
 use crate::host::files;
@@ -60,7 +59,7 @@ impl Saved {
 pub(super) fn place_beside(side: &Side, suffix: &str) -> PathBuf {
     let [beside, in_scratch] = side.places_beside(suffix);
     let parent = beside.ancestors().skip(1).find(|path| path.exists());
-    if parent.is_some_and(|parent| as_agent(|| access(parent, Access::WRITE_OK).is_ok())) {
+    if parent.is_some_and(|parent| as_agent(|| files::is_writable(parent))) {
         beside
     } else {
         in_scratch
