@@ -12,6 +12,9 @@ use crate::secret::Secrets;
 use crate::supervisor::action_end::{ActionEnd, conclude};
 use crate::supervisor::outputs::{self, Outputs};
 
+/// The leader reads these outputs of a query as numbers and fixed words. A weak password can be a part of one by chance.
+const MEASURED: [&str; 5] = ["role", "position", "lineage", "follows", "committed"];
+
 impl Watch {
     pub(in crate::supervisor) fn build_report(&mut self, end: &ActionEnd) -> Report {
         self.finish_output();
@@ -21,7 +24,8 @@ impl Watch {
         let success = exit_code.and_then(|code| self.evaluate_success(code, &values));
         let Assignment { ref key, probe, ref environment, .. } = self.assignment;
         let in_results = self.secrets.for_results();
-        for (name, value) in &mut values {
+        let is_measured = |name: &str| self.assignment.is_query() && MEASURED.contains(&name);
+        for (name, value) in values.iter_mut().filter(|(name, _)| !is_measured(name)) {
             if let Some(place) = self.secrets.find_in_result(value) {
                 problems.push(format!(
                     "output {name} is masked: it contains the secret {place}, and secrets are never passed on"
