@@ -48,10 +48,14 @@ pub(crate) fn of_run(state: &State, run: &Run, now_ms: u64) -> Option<api::MoveV
         _ if run.queued => "waiting",
         _ => "moving",
     };
+    // The record of a managed service has the last lines of the step too.
+    let record = state.service(&one.service).and_then(|(_, record)| record.managed());
+    let failure =
+        record.and_then(|record| record.ended.iter().find(|ended| ended.run == run.id)?.failure.clone());
     Some(api::MoveView {
         status: status.into(),
         run: summary.id,
-        reason: summary.reason.unwrap_or_default(),
+        reason: failure.or(summary.reason).unwrap_or_default(),
         steps: summary.steps,
         steps_done: summary.done,
         loss: state.move_loss(&one, Some(run), wall_ms()).into_iter().map(loss).collect(),
