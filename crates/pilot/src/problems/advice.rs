@@ -6,6 +6,7 @@ use baton_lease::Ports;
 use baton_plan::duration;
 use baton_plan::managed::Job;
 
+use super::outage::is_returning;
 use super::verbs::{keeps_failing, last_failure, standstill_of};
 use super::{describe, show};
 use crate::facts::Facts;
@@ -67,7 +68,10 @@ fn render<'a>(facts: &Facts<'a>, why: Why<'a>) -> Advice<'a> {
                 ..advice(text, show(facts))
             }
         }
-        Why::CommitsBlocked | Why::NothingToDo => advice(None, show(facts)),
+        Why::CommitsBlocked | Why::Closed | Why::NothingToDo => advice(None, show(facts)),
+        Why::MayReturn if !facts.side(writer).is_current() && is_returning(facts, writer) => {
+            advice(None, show(facts))
+        }
         Why::Unfenced(other) => {
             let next = service.remedy(writer, Obstacle::NoFence);
             advice(format!("{other} may still take writes{}", explain_fence(&next)), next)

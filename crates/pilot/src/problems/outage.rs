@@ -34,7 +34,7 @@ pub(super) fn outage<'a>(facts: &Facts<'a>, why: Why<'a>) -> Option<Concern> {
 }
 
 /// Whether a side has just come back, or a new leader has not asked it yet. A question would name a remedy that is not needed.
-fn is_returning(facts: &Facts<'_>, region: &str) -> bool {
+pub(super) fn is_returning(facts: &Facts<'_>, region: &str) -> bool {
     let side = facts.side(region);
     let is_fresh = facts.now_ms < side.changed_ms.max(side.since_ms) + RETURN_MS
         || !side.is_changing() && facts.service.role(region).is_none();
