@@ -144,11 +144,12 @@ impl<'a> Facts<'a> {
         self.canary.outage().is_some() && self.service.record.sides.get(self.writer).is_some_and(is_quiet)
     }
 
-    /// Whether the regions that the writer does not serve reach this side. Without data, its server does not run yet.
+    /// Whether the regions that the writer does not serve reach this side. A refusal is enough if its server does not run yet, or Baton has closed it.
     pub(crate) fn would_help(&self, region: &str) -> bool {
         let has_address = self.service.file.side(region).and_then(|side| side.address()).is_some();
+        let should_listen = self.has_data() && self.service.is_open(region);
         let reaches = |failure: &&CanaryFailure| {
-            !has_address || failure.successors.get(region).is_some_and(|is_open| *is_open || !self.has_data())
+            !has_address || failure.successors.get(region).is_some_and(|is_open| *is_open || !should_listen)
         };
         !self.condition.is_hopeless() || self.witnesses().filter(reaches).count() >= MIN_WITNESSES
     }
