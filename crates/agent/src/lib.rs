@@ -22,6 +22,7 @@
 //! | Where are secrets read and masked? | `secret` |
 //! | What did the steps of leader drills leave here? | `drill_marks` |
 //! | Which metrics and health checks does the agent have? | `observe` |
+//! | Where is a rescued log on its way? | `rescue_files` |
 //! | What does it tell load balancers? | `routes` |
 //! | What did a step write to stdout and stderr? | `step_output` |
 //! | What did an attempt use and wait for? | `footprint` |
@@ -53,6 +54,7 @@ mod orphans;
 mod os;
 mod platform;
 mod query;
+mod rescue_files;
 mod routes;
 mod secret;
 mod session;

@@ -4,6 +4,7 @@
 use std::io;
 use std::path::PathBuf;
 
+use baton_api::LogRequest;
 use tokio::sync::mpsc::UnboundedSender;
 
 use crate::attempt::{Assignment, Key, Outcome, Report};
@@ -78,6 +79,11 @@ pub trait Platform: Send + Sync {
     /// Runs one action outside of any run. `answer` is called on any thread.
     fn query(&self, query: Assignment, answer: Box<dyn FnOnce(Report) + Send>) {
         answer(Report::bare(query.key, Outcome::NotStarted, "this platform runs no checks"));
+    }
+
+    /// Reads or changes the file of a rescue. `answer` is called on any thread.
+    fn serve_log(&self, _request: LogRequest, answer: Box<dyn FnOnce(io::Result<Vec<u8>>) + Send>) {
+        answer(Err(io::ErrorKind::Unsupported.into()));
     }
 }
 
@@ -197,7 +203,19 @@ impl Platform for LocalPlatform {
         });
     }
 
-    fn query(&self, query: Assignment, answer: Box<dyn FnOnce(Report) + Send>) {
-        self.queries.start(query, answer);
+    fn query(&self, mut query: Assignment, answer: Box<dyn FnOnce(Report) + Send>) {
+        match self.queries.rescue_files().provide(&mut query) {
+            Ok(()) => self.queries.start(query, answer),
+            Err(error) => answer(Report::bare(
+                query.key,
+                Outcome::Failed,
+                format!("the agent cannot create a file for the log: {error}"),
+            )),
+        }
+    }
+
+    fn serve_log(&self, request: LogRequest, answer: Box<dyn FnOnce(io::Result<Vec<u8>>) + Send>) {
+        let files = self.queries.rescue_files();
+        tokio::task::spawn_blocking(move || answer(files.serve(request)));
     }
 }

@@ -15,6 +15,7 @@ use self::supervisors::Supervisors;
 use crate::attempt::{Action, Assignment, Key, Outcome, QUERY_TOKEN, Report};
 use crate::attempt_dir::AttemptDir;
 use crate::launcher::Launcher;
+use crate::rescue_files::RescueFiles;
 
 /// The variable that says how a native action is run: `perform`, `ask` or `connect`.
 pub(crate) const PURPOSE: &str = "BATON_QUERY";
@@ -46,6 +47,10 @@ impl Queries {
             permits: Arc::new(Semaphore::new(MAX_RUNNING)),
             supervisors: Arc::default(),
         }
+    }
+
+    pub(crate) fn rescue_files(&self) -> RescueFiles {
+        RescueFiles(self.folder.clone())
     }
 
     /// The same with a limit of its own, so that neither holds up the other.

@@ -329,6 +329,10 @@ impl Session<'_> {
             Ok(FromLeader::ReadOutput(ReadOutput { question, token, offset, most })) => {
                 platform.read_output(token, offset, most as usize, self.answer(question, convert::output));
             }
+            Ok(FromLeader::LogRequest(request)) => {
+                let answer = self.answer(request.question, convert::log_piece);
+                platform.serve_log(request, answer);
+            }
             Ok(FromLeader::Query(question, query)) => {
                 platform.query(query, self.answer(question, convert::query_answer));
             }

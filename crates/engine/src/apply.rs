@@ -328,6 +328,9 @@ impl State {
             Command::RecordProgress { service, token, report } => {
                 self.record_progress(at, service, *token, report)
             }
+            Command::RecordRescue { service, transfer, result } => {
+                self.record_rescue(at, service, transfer, result)
+            }
             Command::Steer { service, generation, orders, salt } => {
                 self.steer(at, service, *generation, orders, salt)
             }

@@ -578,4 +578,13 @@ pub enum Command {
         /// What it has printed last.
         report: managed::ProgressReport,
     },
+    /// The leader has tried to give a copy the log of the writer.
+    RecordRescue {
+        /// The service.
+        service: String,
+        /// What it has tried.
+        transfer: Box<managed::Transfer>,
+        /// How that has ended.
+        result: managed::TransferResult,
+    },
 }

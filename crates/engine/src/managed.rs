@@ -7,6 +7,7 @@
 //! | `status` | the answer of the verb `status` |
 //! | `progress` | how far a long verb has come |
 //! | `history` | the positions of the writer, and what a copy would lose |
+//! | `rescue` | the transfers of the writer's log to a copy |
 //! | `state` | the record of one service |
 //! | `share` | the traffic of a side of an active-active service |
 //! | `answers` | what an answer of `status` proves: who the writer is, and whose data counts |
@@ -21,17 +22,21 @@ mod history;
 mod next;
 mod orders;
 mod progress;
+mod rescue;
 mod share;
 mod state;
 mod status;
 mod topology;
 
 pub(crate) use answers::Surroundings;
+pub(crate) use history::UNFLUSHED_MS;
 pub use next::Next;
 pub use orders::{Health, Order, Question, Report, Wish};
 pub use progress::{Progress, ProgressReport};
+pub(crate) use rescue::describe_shortfall;
+pub use rescue::{Transfer, TransferResult};
 pub use share::{FULL_SHARE, Share, Traffic};
 pub(crate) use state::{Acceptance, ShareChange};
 pub use state::{EndedTask, Examination, ManagedState, Pause, Relation, SideState, StatusFailure, Task};
-pub use status::{Commits, Role, Status};
+pub use status::{Commits, Rescuable, Role, Status};
 pub use topology::Topology;

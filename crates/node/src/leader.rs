@@ -19,6 +19,7 @@ mod preference;
 pub(crate) mod propose;
 pub(crate) mod questions;
 pub(crate) mod readiness;
+mod rescue;
 mod room;
 mod routes;
 mod schedule;

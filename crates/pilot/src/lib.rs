@@ -12,6 +12,7 @@
 //! | Who sends the canary? When does an outage begin and end? | `clients` |
 //! | What is wrong, and when does that call a person? | `problems`; `handwritten` for services with plans of their own |
 //! | When is `examine` asked? What do its findings mean for the health? | `examination` |
+//! | When does a copy get the log from the writer's disk? | `rescue` |
 //! | What can a person do now? Is waiting better? | `offers` |
 //! | What is Baton doing for a service? | `work` |
 //! | Which side of an active-active service gets traffic? | `traffic` |
@@ -28,6 +29,7 @@ mod health;
 mod needs;
 mod offers;
 mod problems;
+mod rescue;
 mod runs;
 mod table;
 mod takeover;
@@ -46,6 +48,7 @@ pub use crate::examination::{due_examinations, notes};
 use crate::facts::Facts;
 use crate::health::Judged;
 pub use crate::offers::offers;
+pub use crate::rescue::{copy_to_rescue, due_transfer};
 pub use crate::table::{ROWS, Row};
 pub use crate::traffic::{TRAFFIC_ROWS, risks_of_draining};
 pub use crate::watch::{can_take_over, due_sides};

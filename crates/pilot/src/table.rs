@@ -30,11 +30,12 @@ pub(crate) enum Rule {
 }
 
 /// The table.
-pub const ROWS: [Row; 18] = [
+pub const ROWS: [Row; 19] = [
     Row { name: "find the first writer", rule: Rule::Service(writer::find_writer) },
     Row { name: "keep a writer that is back", rule: Rule::Service(writer::keep_writer) },
     Row { name: "choose a better successor", rule: Rule::Service(writer::change_successor) },
     Row { name: "end a promotion that stands still", rule: Rule::Service(writer::end_promotion) },
+    Row { name: "stop a fenced writer", rule: Rule::Service(writer::stop_writer) },
     Row { name: "wait for a move", rule: Rule::Service(writer::await_move) },
     Row { name: "close a writer that has lost data", rule: Rule::Service(writer::close_damaged_writer) },
     Row { name: "stay beside another service", rule: Rule::Service(writer::stay_beside) },
@@ -94,7 +95,7 @@ fn first_row<'a>(rows: &[Row], facts: &Facts<'a>, side: Option<&'a str>) -> Opti
 }
 
 /// Why the rows may not act.
-fn hold(Facts { state, service, .. }: &Facts<'_>) -> Option<Why<'static>> {
+pub(crate) fn hold(Facts { state, service, .. }: &Facts<'_>) -> Option<Why<'static>> {
     if service.is_being_deleted() {
         Some(Why::BeingDeleted)
     } else if service.record.pause.is_some() {

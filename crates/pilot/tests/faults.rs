@@ -38,6 +38,12 @@ pub(crate) enum Fault {
     CrashAndStick(usize),
     /// Its unit starts a server that has all of its data.
     Supervisor(usize),
+    /// The server crashes, and cannot start until the repair.
+    Break(usize),
+    /// All copies stay connected, and receive nothing. Like the next two, it only begins the stories of a rescue.
+    StallCopies,
+    DamageLog,
+    PoisonLog,
     Hang(usize),
     /// A firewall blocks all clients of the side.
     Block(usize),
@@ -170,7 +176,16 @@ impl World {
             CrashAndRecover(side) if self.hosts[side].server.runs => {
                 self.hosts[side].server.ready_ms = now_ms + RECOVERY_MS
             }
-            CrashAndStick(side) if self.story.is_empty() => self.hosts[side].server.ready_ms = u64::MAX,
+            Break(side) => {
+                self.hosts[side].server.stop();
+                self.hosts[side].server.is_broken = true;
+            }
+            StallCopies => self.others(0).for_each(|side| self.hosts[side].is_stalled = true),
+            DamageLog => self.hosts[0].server.is_damaged = self.hosts[0].server.log.pop().is_some(),
+            PoisonLog => self.hosts[0].server.is_poisonous = true,
+            CrashAndStick(side) if matches!(self.story[..], [] | [(_, StallCopies)]) => {
+                self.hosts[side].server.ready_ms = u64::MAX
+            }
             Supervisor(side)
                 if !self.hosts[side].is_off && !self.hosts[side].server.runs && !self.has_lost_data() =>
             {
@@ -327,7 +342,7 @@ impl World {
         }
         (host.is_blocked, host.is_slow, self.senders[0].is_cut[side]) = (false, false, false);
         (host.server.has_foreign_receiver, host.is_stalled) = (false, false);
-        host.finding = "";
+        (host.finding, host.server.is_broken) = ("", false);
         host.flaw.take_if(|flaw| *flaw == Fault::StickPromotion(side));
         host.agent.boots += u64::from(host.is_off);
         host.agent.is_joined &= !host.agent.is_dead;

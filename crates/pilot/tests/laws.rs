@@ -41,7 +41,7 @@ pub(crate) enum Harm {
     Impatience,
     /// A failover passes over a healthy copy that has more data, or as much and an earlier place in the file.
     LesserSuccessor,
-    /// A promotion begins, although the old writer has been back for a while.
+    /// A promotion begins, although the old writer has been back for a while, or without writes that could be rescued.
     NeedlessLoss,
     /// A move that nothing disturbs does not arrive.
     LostMove,
@@ -65,7 +65,9 @@ pub(crate) struct Ledger {
     /// The loss that promotions have announced since the last commit.
     announced_ms: u64,
     /// The time of all commits that are lost.
-    lost_ms: u64,
+    pub(crate) lost_ms: u64,
+    /// How often an import has crashed a copy.
+    pub(crate) poisonings: usize,
     pub(crate) has_accepted_loss: bool,
     /// A person has allowed a side to discard commits.
     pub(crate) has_consent: bool,
@@ -242,6 +244,12 @@ impl World {
             && self.setting == Setting::Three
         {
             self.require(self.commits(2), Harm::Outage);
+        }
+        if let [(_, Fault::StallCopies), (_, fault)] | [(_, fault @ Fault::Hang(0))] = self.story[..]
+            && (fault != Fault::Hang(0) || self.setting.has_canary())
+        {
+            self.require(self.sides().any(|side| self.commits(side)), Harm::Outage);
+            self.require(self.ledger.lost_ms == 0, Harm::NeedlessLoss);
         }
         match self.only_fault() {
             // Only a client could tell that a server hangs.

@@ -8,6 +8,7 @@ mod faults;
 mod hints;
 mod keeper;
 mod laws;
+mod rescue;
 mod rules;
 mod sample;
 mod search;

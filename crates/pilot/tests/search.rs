@@ -142,6 +142,11 @@ fn search(setting: Setting) {
     require_all_laws(setting, &search.found);
 }
 
+/// Strikes one more fault in each state that follows.
+pub(crate) fn search_from(world: World) {
+    require_all_laws(world.setting, &Search::run(world, 1).found);
+}
+
 #[test]
 fn a_database_keeps_all_laws() {
     search(Setting::Database);
@@ -211,9 +216,7 @@ fn long_random_stories_keep_all_laws() {
 
 #[test]
 fn a_database_that_is_in_trouble_already_keeps_all_laws() {
-    for world in troubled(&ROWS) {
-        require_all_laws(world.setting, &Search::run(world, 1).found);
-    }
+    troubled(&ROWS).into_iter().for_each(search_from);
 }
 
 /// Some rows are needed only after these first faults.

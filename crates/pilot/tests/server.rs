@@ -31,6 +31,12 @@ pub(crate) struct Server {
     /// Its commits wait for a receiver that is no side, and `status` takes that for a copy.
     pub(crate) has_foreign_receiver: bool,
     pub(crate) hangs: bool,
+    /// It cannot start.
+    pub(crate) is_broken: bool,
+    /// Its log has lost its last commit, which only `export` notices.
+    pub(crate) is_damaged: bool,
+    /// Its log crashes a copy that imports it.
+    pub(crate) is_poisonous: bool,
     /// It is starting until this time.
     pub(crate) ready_ms: u64,
     /// Somebody else has promoted it, or started it without its newest data.

@@ -20,6 +20,7 @@ use crate::canary::Sender;
 use crate::faults::Fault;
 use crate::keeper::KeeperHost;
 use crate::laws::{Harm, Ledger};
+use crate::rescue::Parcel;
 use crate::server::{Commit, Server};
 
 pub(crate) const REGIONS: [&str; 3] = ["east", "west", "far"];
@@ -94,6 +95,7 @@ pub(crate) struct World {
     /// Each with its time.
     pub(crate) story: Vec<(u64, Fault)>,
     pub(crate) ledger: Ledger,
+    pub(crate) parcel: Option<Parcel>,
     /// The pilot's last decision about each service.
     pub(crate) decisions: Vec<Decision>,
     /// What has happened, if the world explains a counterexample.
@@ -138,6 +140,7 @@ impl World {
             refuses_canary: false,
             story: Vec::new(),
             ledger: Ledger::default(),
+            parcel: None,
             decisions: Vec::new(),
             diary: None,
         };
@@ -166,8 +169,13 @@ impl World {
     pub(crate) fn register_database(&mut self) -> bool {
         let verbs = "status: [status], start: [start], stop: [stop], promote: [promote], follow: [follow], prepare: [prepare]";
         let verbs = &format!(
-            "{verbs}{}",
-            if self.state.rules().records_findings() { ", examine: [examine]" } else { "" }
+            "{verbs}{}{}",
+            if self.state.rules().records_findings() { ", examine: [examine]" } else { "" },
+            if self.state.rules().rescues_logs() && self.setting != Setting::WithApplication {
+                ", export: [export], import: [import]"
+            } else {
+                ""
+            }
         );
         match self.setting {
             setting if setting.is_synchronous() => self.register(
@@ -408,6 +416,7 @@ impl World {
             }
             self.decisions.push(decision);
         }
+        self.rescue();
     }
 
     pub(crate) fn services(&self) -> &'static [&'static str] {
@@ -486,7 +495,7 @@ impl World {
             "route" => self.routed = Some(side),
             "stop" if self.setting == Setting::Guarded && !server.hangs => server.is_primary = false,
             "stop" => server.stop(),
-            _ if server.hangs => return Err(1),
+            _ if server.hangs || server.is_broken && !server.runs => return Err(1),
             "start" if server.lineage.is_some() => server.start(self.setting),
             "prepare" if server.runs => {}
             "synchronize" if server.runs => {
@@ -561,7 +570,7 @@ impl World {
     /// All that decides what happens next, apart from times and positions.
     pub(crate) fn fingerprint(&self) -> u64 {
         let hasher = &mut DefaultHasher::new();
-        (self.has_quorum, self.routed, self.state.reconciliation.epoch).hash(hasher);
+        (self.has_quorum, self.parcel.is_some(), self.routed, self.state.reconciliation.epoch).hash(hasher);
         let clients = self.state.service("shop").expect("a service").1.clients();
         (
             self.refuses_canary,

@@ -31,6 +31,15 @@ pub const MAX_ERRORS: &str = "max-errors";
 /// The exit code with which `follow` refuses to discard commits.
 pub const HAS_OWN_COMMITS: i32 = 77;
 
+/// The variable of `export` and `import` that names the file with the log.
+pub const RESCUE_FILE: &str = "BATON_RESCUE_FILE";
+/// Their parameter with the lineage that both servers must have.
+pub const RESCUE_LINEAGE: &str = "rescue-lineage";
+/// Their parameter with the position of the copy.
+pub const RESCUE_FROM: &str = "rescue-from";
+/// Their parameter with the highest position that the primary is known to have had.
+pub const RESCUE_SEEN: &str = "rescue-seen";
+
 const KEEPER_PORT: u16 = 7005;
 
 /// The part of a service's file from which Baton keeps it serving.
@@ -54,6 +63,21 @@ pub struct Managed {
     /// The verb `examine`. It has the parameters of `status`, and the address of a copy.
     #[serde(with = "since_7")]
     pub examine: Option<Probe>,
+    /// How a failover gets the last writes of a primary whose host lives.
+    #[serde(with = "since_7")]
+    pub rescue: Option<RescueSettings>,
+}
+
+/// The verbs of a rescue, and its time. Both verbs have the parameters of `status`, and those named `RESCUE_…`.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct RescueSettings {
+    /// It writes the log that a copy lacks into [`RESCUE_FILE`].
+    pub export: Probe,
+    /// It gives the log in that file to the copy's server.
+    pub import: Probe,
+    /// How long a promotion waits for them, in milliseconds.
+    pub budget_ms: u64,
 }
 
 /// One server of a managed service.
@@ -232,6 +256,11 @@ impl Managed {
     /// Whether all of its sides should serve.
     pub fn is_active_active(&self) -> bool {
         self.has_plan(Job::Drain)
+    }
+
+    /// Whether it has verbs that came with release 0.7.
+    pub fn has_verbs_of_0_7(&self) -> bool {
+        self.examine.is_some() || self.rescue.is_some()
     }
 
     /// Whether it was registered with the driver `postgres` of release 0.6, the only one with these values and no `examine`.

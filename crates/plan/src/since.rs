@@ -337,4 +337,6 @@ changes! {
     PROGRESS = 7 => records_progress;
     /// A pause returns if the primary has another database afterwards.
     REPLACED_DATABASES = 7 => notices_other_database;
+    /// A failover first gives the successor the log that only the old primary has.
+    RESCUE = 7 => rescues_logs;
 }

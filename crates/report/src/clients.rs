@@ -3,6 +3,8 @@
 use baton_client::view::{Availability, Outage, Receipt};
 use baton_plan::duration::describe;
 
+use crate::footprint::format_size;
+
 /// Such as "clients in north had no write for 7.2 s; 0 of 412 writes of the canary are missing; at most 2 s were announced".
 pub fn format_receipt(outage: &Outage) -> String {
     let counted = outage.receipts.iter().filter_map(|receipt| Some((receipt.missing?, receipt.acknowledged)));
@@ -24,6 +26,11 @@ pub fn format_receipt(outage: &Outage) -> String {
         );
     }
     parts.extend(writes.map(|(missing, all)| format!("{missing} of {all} writes of the canary are missing")));
+    parts.extend(
+        (outage.rescued_bytes > 0).then(|| {
+            format!("{} of log were rescued from the old primary", format_size(outage.rescued_bytes))
+        }),
+    );
     parts.extend(outage.has_promoted.then(|| match outage.announced_loss_ms {
         Some(0) => "Baton announced that nothing is lost".to_owned(),
         Some(ms) => format!("at most {} were announced", describe(ms)),

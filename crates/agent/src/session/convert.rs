@@ -32,6 +32,7 @@ pub(crate) enum FromLeader {
     Goodbye,
     FindDrillMarks(wire::FindDrillMarks),
     ReadOutput(wire::ReadOutput),
+    LogRequest(wire::LogRequest),
     /// The question's number, and what to run.
     Query(u64, Assignment),
     Routes {
@@ -102,6 +103,11 @@ pub(super) fn query_answer(question: u64, report: Report) -> FromAgent {
     wrap(Up::QueryAnswer(wire::QueryAnswer { question, outcome, exit_code, message, outputs }))
 }
 
+pub(super) fn log_piece(question: u64, piece: std::io::Result<Vec<u8>>) -> FromAgent {
+    let failure = piece.as_ref().err().map(ToString::to_string);
+    wrap(Up::LogPiece(wire::LogPiece { question, data: piece.unwrap_or_default(), failure }))
+}
+
 pub(super) fn canary_reports(reports: wire::CanaryReports) -> FromAgent {
     wrap(Up::CanaryReports(reports))
 }
@@ -129,6 +135,7 @@ pub(crate) fn from_wire(message: ToAgent) -> Result<FromLeader, String> {
         Down::Goodbye(_) => return Ok(FromLeader::Goodbye),
         Down::FindDrillMarks(question) => return Ok(FromLeader::FindDrillMarks(question)),
         Down::ReadOutput(question) => return Ok(FromLeader::ReadOutput(question)),
+        Down::LogRequest(request) => return Ok(FromLeader::LogRequest(request)),
         Down::Routes(wire::Routes { is_complete, sides }) => {
             let convert = |(side, wire::Route { is_used, is_moving })| (side, Route { is_used, is_moving });
             return Ok(FromLeader::Routes {

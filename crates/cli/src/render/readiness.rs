@@ -31,6 +31,13 @@ impl Data for ReadinessList {
         for one in &self.services {
             let [plan, region, ready, takes, losses, obstacle] = row(&one.recovery);
             let plan = if one.recovery.plan.is_empty() { Cell::from(NOTHING) } else { plan };
+            let losses = one.server_loss_ms.map_or(losses, |ms| {
+                Cell::from(&format!(
+                    "{} with the host, {} with only the server",
+                    all_losses(&one.recovery),
+                    amount(Some(ms))
+                ))
+            });
             of_services.row([Cell::from(&one.service), region, plan, ready, takes, losses, obstacle]);
         }
         let mut of_plans =
@@ -83,12 +90,7 @@ pub(super) fn row(plan: &PlanReadiness) -> [Cell; 6] {
     };
     let takes =
         plan.p50_ms.zip(plan.p90_ms).map(|(p50, p90)| format!("{} (p90 {})", describe(p50), describe(p90)));
-    let of_copy = |one: &DataLoss| match plan.loss.iter().filter(|other| other.data == one.data).count() {
-        1 => loss(one),
-        _ => format!("{} in {}", loss(one), one.copy),
-    };
-    let losses =
-        (!plan.loss.is_empty()).then(|| plan.loss.iter().map(of_copy).collect::<Vec<_>>().join(", "));
+    let losses = (!plan.loss.is_empty()).then(|| all_losses(plan));
     let waits = Vec::from_iter(plan.waits.iter().map(|wait| wait.step.as_deref().unwrap_or("the start")));
     let notes = [
         (!waits.is_empty()).then(|| format!("people at {}", listed(&waits))),
@@ -142,13 +144,24 @@ pub(super) fn statement(subject: &str, problem: &ReadinessProblem, is_warning: b
     format!("{label}: {subject}{}\n", printable(&problem.summary()))
 }
 
+fn all_losses(plan: &PlanReadiness) -> String {
+    let of_copy = |one: &DataLoss| match plan.loss.iter().filter(|other| other.data == one.data).count() {
+        1 => loss(one),
+        _ => format!("{} in {}", loss(one), one.copy),
+    };
+    Vec::from_iter(plan.loss.iter().map(of_copy)).join(", ")
+}
+
 pub(super) fn loss(loss: &DataLoss) -> String {
-    let amount = match loss.ms {
+    format!("{}: {}", loss.data, amount(loss.ms))
+}
+
+fn amount(ms: Option<u64>) -> String {
+    match ms {
         None => "unknown".to_owned(),
         Some(0) => "nothing".to_owned(),
         Some(ms) => describe(ms),
-    };
-    format!("{}: {amount}", loss.data)
+    }
 }
 
 #[cfg(test)]

@@ -34,7 +34,7 @@ views! {
     AvailabilityView => Availability { since = since_ms, watched_ms, down_ms, unmeasured_ms }
     OutageView => Outage {
         service, began_at = began_at_ms, ended_at = ended_at_ms, lasted_ms, cause, runs, has_promoted,
-        announced_loss_ms, receipts, further_losses,
+        announced_loss_ms, receipts, further_losses, rescued_bytes,
     }
     ReceiptView => Receipt {
         from, last_success_at = last_success_at_ms, first_success_at = first_success_at_ms, gap_ms, acknowledged,
@@ -160,7 +160,7 @@ views! {
 
     // Readiness
     ReadinessList => ReadinessList { plans, warnings, services }
-    ServiceReadiness => ServiceReadiness { service; recovery: view(wire.recovery.unwrap_or_default()) }
+    ServiceReadiness => ServiceReadiness { service, server_loss_ms; recovery: view(wire.recovery.unwrap_or_default()) }
     PlanReadiness => PlanReadiness {
         plan, if_lost, ready, p50_ms, p90_ms, objective_ms, loss, problems, warnings, checked_at = checked_at_ms,
         checked_in_depth, checked_in_part, waits,

@@ -55,6 +55,8 @@ pub struct Outage {
     pub receipts: Vec<Receipt>,
     /// What its moves have lost apart from the newest writes: findings of `examine`, each `NAME` or `NAME:OBJECT,…`.
     pub further_losses: Vec<String>,
+    /// The size of the log that a copy has got from the disk of the old primary.
+    pub rescued_bytes: u64,
 }
 
 /// What the canary of one region has seen of an outage.

@@ -25,6 +25,9 @@ pub struct ServiceReadiness {
     /// Its recovery. `plan` is empty if no plan would move the service.
     #[serde(flatten)]
     pub recovery: PlanReadiness,
+    /// The time of writes that is lost at most if only the server fails, and its host lives. It has no value if Baton would rescue nothing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub server_loss_ms: Option<u64>,
 }
 
 /// Whether a plan would work now.

@@ -94,6 +94,9 @@ pub struct Outage {
     /// What the runs have lost apart from the newest writes, by the findings of `examine`.
     #[serde(with = "since_7")]
     pub further_losses: Vec<String>,
+    /// The size of the log that a copy has got from the disk of the old primary.
+    #[serde(with = "since_7")]
+    pub rescued_bytes: u64,
 }
 
 /// What the canary of one region has seen of an outage.
@@ -152,6 +155,8 @@ pub(crate) struct EndedRun {
     pub(crate) announced_ms: Option<Option<u64>>,
     #[serde(with = "since_7")]
     pub(crate) further_losses: Vec<String>,
+    #[serde(with = "since_7")]
+    pub(crate) rescued_bytes: u64,
 }
 
 impl Outage {
@@ -167,6 +172,7 @@ impl Outage {
             announced_ms,
             receipts,
             further_losses,
+            rescued_bytes: 0,
         }
     }
 
@@ -355,6 +361,7 @@ impl Clients {
         run.announced_ms = Some(loss_ms);
         if let Some(outage) = self.outages.iter_mut().rfind(|outage| outage.runs.contains(&run.id)) {
             outage.add_loss(run.announced_ms, true);
+            outage.rescued_bytes = outage.rescued_bytes.saturating_add(run.rescued_bytes);
         }
     }
 
@@ -366,6 +373,9 @@ impl Clients {
                 outage.further_losses.extend(run.further_losses.iter().cloned());
                 outage.further_losses.sort();
                 outage.further_losses.dedup();
+                if run.announced_ms.is_some() {
+                    outage.rescued_bytes = outage.rescued_bytes.saturating_add(run.rescued_bytes);
+                }
                 outage.add_loss(run.announced_ms, rules.keeps_whole_losses());
             }
         }
@@ -477,6 +487,7 @@ mod tests {
                     ended_wall_ms,
                     announced_ms,
                     further_losses: Vec::new(),
+                    rescued_bytes: 0,
                 },
                 RULES,
             );
@@ -500,6 +511,7 @@ mod tests {
                     ended_wall_ms: 30_000,
                     announced_ms,
                     further_losses: Vec::new(),
+                    rescued_bytes: 0,
                 },
                 RULES,
             );

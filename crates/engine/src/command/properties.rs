@@ -118,6 +118,7 @@ impl Command {
             RecordStatus { .. } | Steer { .. } => (MANAGED_SERVICES, SMALL, None, All, false),
             RecordFindings { .. } => (FINDINGS, OUTPUTS, None, All, false),
             RecordProgress { .. } => (PROGRESS, SMALL, None, All, false),
+            RecordRescue { .. } => (RESCUE, SMALL, None, All, false),
             RecordClients { .. } | RecordTrace { .. } => (CANARIES, OUTPUTS, None, All, false),
             Wish { request, service, .. } => {
                 (MANAGED_SERVICES, SMALL, Some(request), Registered(Kind::Service, service), false)
@@ -176,7 +177,7 @@ fn kind_version(kind: Kind) -> u32 {
 fn automation_version(automation: &Automation) -> u32 {
     match automation {
         Automation::Service(service)
-            if service.managed.as_ref().is_some_and(|file| file.examine.is_some()) =>
+            if service.managed.as_ref().is_some_and(|file| file.has_verbs_of_0_7()) =>
         {
             FINDINGS
         }

@@ -19,6 +19,8 @@ const MAX_GAP_MS: u64 = 5000;
 pub(crate) struct Surroundings {
     pub(crate) is_open: bool,
     pub(crate) unserved_ms: u64,
+    /// A stopped server reports all of its whole writes. The commands of earlier releases did not have to.
+    pub(crate) has_exact_end: bool,
 }
 
 impl StatusFailure {
@@ -73,7 +75,7 @@ impl ManagedState {
         &mut self,
         region: &str,
         answer: Result<Status, String>,
-        Surroundings { is_open, unserved_ms }: Surroundings,
+        Surroundings { is_open, unserved_ms, has_exact_end }: Surroundings,
         asked: Stamp,
         now: Stamp,
         rules: Rules,
@@ -105,6 +107,9 @@ impl ManagedState {
             self.settle_promotion(region, &status, asked.time_ms);
             // After a promotion without effect, this answer says nothing about the writer's history.
             if self.writer.as_deref() == Some(region) || !rules.keeps_whole_losses() {
+                if has_exact_end {
+                    self.note_cut(region, &status, asked.time_ms);
+                }
                 self.note_writer(region, &status, asked, now);
             }
         }
@@ -167,6 +172,25 @@ impl ManagedState {
         }
     }
 
+    /// A writer that starts from files with less data begins another history, whatever its position is by then.
+    fn note_cut(&mut self, region: &str, status: &Status, asked_ms: u64) {
+        let Some(position) = status.position.filter(|_| self.has_lineage(region) && self.promotion.is_none())
+        else {
+            return;
+        };
+        let (floor, history) = (self.history.floor(asked_ms), &mut self.history);
+        match self.sides.get_mut(region) {
+            // A person may be moving its files.
+            _ if self.pause.is_some() => history.cut = None,
+            Some(side) if status.role == Role::Primary => side.fork = side.fork.or(history.cut.take()),
+            _ if position >= floor => history.cut = None,
+            _ if status.role == Role::Stopped && position < history.kept_by(floor) => {
+                history.cut = Some(position)
+            }
+            _ => {}
+        }
+    }
+
     fn note_writer(&mut self, region: &str, status: &Status, asked: Stamp, now: Stamp) {
         self.history.lineage = self.history.lineage.take().or(status.lineage.clone());
         let position = status.position.filter(|_| self.has_lineage(region) && self.promotion.is_none());
@@ -179,6 +203,7 @@ impl ManagedState {
         let Some(position) = position.filter(|_| side.is_whole) else { return };
         self.history.note_writer(position, asked, now);
         if status.role == Role::Primary {
+            self.history.rescuable = status.rescuable;
             let waits = matches!(status.commits, Some(Commits::Synchronous | Commits::Blocked))
                 && !side.attempts.values().any(|verb| *verb == Verb::Synchronize);
             let others = || self.sides.keys().filter(|other| *other != region).cloned().collect();
@@ -189,6 +214,7 @@ impl ManagedState {
     }
 
     fn note_other(&mut self, region: &str, status: &Status, is_open: bool, now_ms: u64) {
+        self.history.rescue.note_copy(region, status);
         let has_lineage = self.has_lineage(region);
         // During a promotion, a copy may see the new lineage before Baton does.
         let has_left = !has_lineage && status.lineage.is_some() && self.promotion.is_none();

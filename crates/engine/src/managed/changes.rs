@@ -6,6 +6,7 @@ use baton_plan::since::Rules;
 use crate::log::{AgentInstance, Stamp};
 use crate::managed::history::History;
 use crate::managed::orders::{Health, Report};
+use crate::managed::rescue::Rescue;
 use crate::managed::state::{
     EndedTask, Examination, ManagedState, Page, Pause, Promotion, Relation, SideState, Task,
 };
@@ -98,6 +99,7 @@ impl ManagedState {
         if let Some(side) = self.sides.get_mut(region) {
             side.restarted_ms = now_ms;
         }
+        self.history.rescue.imported.remove(region);
         self.end_attempts(|own, _| own == region, false, now_ms);
     }
 
@@ -172,6 +174,7 @@ impl ManagedState {
     pub(crate) fn announce_loss(&mut self, run: &str, loss_ms: Option<u64>, further_losses: Vec<String>) {
         if let Some(task) = self.tasks.get_mut(run) {
             (task.loss_ms, task.further_losses) = (Some(loss_ms), further_losses);
+            task.rescued_bytes = self.history.rescue.imported.get(&task.side).copied().unwrap_or(0);
         }
     }
 
@@ -223,6 +226,9 @@ impl ManagedState {
             Health::Unknown => self.down_since,
             _ => None,
         };
+        if matches!(report.health, Health::Serving | Health::Degraded) {
+            self.history.rescue = Rescue::default();
+        }
         if !self.remembers_pages(now.time_ms) {
             self.paged.clear();
         }

@@ -8,14 +8,17 @@ use baton_plan::stored::since_7;
 use serde::{Deserialize, Serialize};
 
 use crate::log::Stamp;
-use crate::managed::status::Status;
+use crate::managed::rescue::Rescue;
+use crate::managed::status::{Rescuable, Status};
 
 const MAX_MARKS: usize = 32;
+/// A server that acknowledges writes before it flushes them does that within this time.
+pub(crate) const UNFLUSHED_MS: u64 = 1000;
 
 /// What is known of the writer's lineage.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct History {
-    pub(super) lineage: Option<String>,
+    pub(crate) lineage: Option<String>,
     /// Oldest first.
     marks: Vec<Mark>,
     /// The highest position that a copy has shown, or the writer at its beginning.
@@ -25,6 +28,14 @@ pub(crate) struct History {
     /// The highest position that each copy has shown, by region.
     shown: BTreeMap<String, u64>,
     synchronous: Option<Claim>,
+    /// By the last answer of the writer as a primary.
+    #[serde(with = "since_7")]
+    pub(crate) rescuable: Rescuable,
+    #[serde(with = "since_7")]
+    pub(crate) rescue: Rescue,
+    /// The position of the stopped writer, while its files lack data that it had. A start may carry it past its old position at once.
+    #[serde(with = "since_7")]
+    pub(super) cut: Option<u64>,
 }
 
 /// By the writer's `status`, each commit after a position has waited for one of these copies.
@@ -79,7 +90,7 @@ impl History {
     }
 
     /// The least position that a writer with all of its data reports, if it is asked at this time.
-    pub(super) fn floor(&self, asked_ms: u64) -> u64 {
+    pub(crate) fn floor(&self, asked_ms: u64) -> u64 {
         self.marks.last().map_or(0, |mark| mark.position).max(if self.copied_ms < asked_ms {
             self.copied
         } else {
@@ -202,6 +213,14 @@ impl History {
 
     /// The time of writes that a side at this position lacks at most, if the writer takes none after `end`.
     pub(super) fn loss_ms(&self, position: u64, end: Stamp) -> Option<u64> {
+        let seen_ms = self.seen_loss_ms(position, end)?;
+        let Some(gap) = self.rescue.gap else { return Some(seen_ms) };
+        // The writes beyond the valid log came after the last lower position.
+        let unseen_ms = self.seen_loss_ms(position.min(gap.saturating_sub(1)), end).unwrap_or(0);
+        Some(seen_ms.max(unseen_ms).saturating_add(UNFLUSHED_MS))
+    }
+
+    fn seen_loss_ms(&self, position: u64, end: Stamp) -> Option<u64> {
         let (had, newest) = (self.marks.iter().rfind(|mark| mark.position <= position)?, self.marks.last()?);
         let is_idle = newest.last.time_ms >= end.time_ms && newest.first.time_ms < end.time_ms;
         let loss_ms = between(had.last, if is_idle { newest.first } else { end });

@@ -132,7 +132,7 @@ pub struct SideState {
     /// It is the writer, and its last answer had all data that was ever seen.
     pub is_whole: bool,
     /// The position at which it ran as a writer that had lost data. Later positions belong to another history.
-    pub(super) fork: Option<u64>,
+    pub(crate) fork: Option<u64>,
     /// Since when no answer has shown a primary or a new position.
     pub(crate) idle: Option<Stamp>,
     /// Since when its ports have been closed for writers.
@@ -202,10 +202,13 @@ pub struct Task {
     pub(crate) share: Option<ShareChange>,
     /// It is a failover from a writer that was down, and not from one that only failed its canary.
     #[serde(with = "since_7")]
-    pub(crate) may_yield: bool,
+    pub may_yield: bool,
     /// What its promotion loses apart from the newest writes.
     #[serde(with = "since_7")]
     pub(crate) further_losses: Vec<String>,
+    /// The size of the log that its side had imported when its promotion began.
+    #[serde(with = "since_7")]
+    pub(crate) rescued_bytes: u64,
 }
 
 /// The share that `drain` or `admit` gives its side, and the agent that runs the command.
@@ -229,6 +232,7 @@ impl Task {
             share: None,
             may_yield: false,
             further_losses: Vec::new(),
+            rescued_bytes: 0,
         }
     }
 }

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::params::is_region;
+use baton_plan::stored::since_7;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
@@ -38,6 +39,21 @@ pub struct Status {
     pub traffic: Option<Box<Traffic>>,
     /// A problem that does not keep `status` from answering.
     pub warning: Option<Box<str>>,
+    /// How many of its acknowledged writes `export` would find after a crash.
+    #[serde(with = "since_7")]
+    pub rescuable: Rescuable,
+}
+
+/// How many of its acknowledged writes a primary has in a log that `export` can read.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Rescuable {
+    /// It flushes each write before it acknowledges that.
+    #[default]
+    All,
+    /// Those of the last second may be missing.
+    Most,
+    /// Only the server can read its log.
+    None,
 }
 
 /// The role of a server.
@@ -82,7 +98,7 @@ impl Commits {
 
 type Outputs = BTreeMap<String, String>;
 
-fn output<'a>(outputs: &'a Outputs, name: &str) -> Option<&'a str> {
+pub(super) fn output<'a>(outputs: &'a Outputs, name: &str) -> Option<&'a str> {
     outputs.get(name).map(|value| value.trim()).filter(|value| !value.is_empty())
 }
 
@@ -90,7 +106,7 @@ fn warning(outputs: &Outputs) -> Option<Box<str>> {
     output(outputs, "warning").map(|text| String::from_iter(text.chars().take(MAX_WARNING_CHARS)).into())
 }
 
-fn wrong_output(outputs: &Outputs, name: &str, wanted: &str) -> String {
+pub(super) fn wrong_output(outputs: &Outputs, name: &str, wanted: &str) -> String {
     match output(outputs, name) {
         None => format!("it has no output `{name}`; it must write `{name}=…` to the file $BATON_OUTPUT"),
         Some(value) => {
@@ -149,6 +165,11 @@ impl Status {
             awaits: None,
             traffic: None,
             warning: warning(outputs),
+            rescuable: match get("rescuable") {
+                Some("most") => Rescuable::Most,
+                Some("none") => Rescuable::None,
+                _ => Rescuable::All,
+            },
         };
         if let Some(text) = get("committed") {
             status.committed = Some(text.parse().map_err(|_| wrong("committed", "a whole number"))?);

@@ -154,6 +154,7 @@ fn run_ids(command: &Command) -> impl Iterator<Item = &str> {
         | Command::RecordStatus { .. }
         | Command::RecordFindings { .. }
         | Command::RecordProgress { .. }
+        | Command::RecordRescue { .. }
         | Command::Steer { .. }
         | Command::RecordClients { .. }
         | Command::Wish { .. }

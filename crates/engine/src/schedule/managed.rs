@@ -84,6 +84,10 @@ impl Transition<'_> {
     fn announce_loss(&mut self, name: &str, task: &Task) -> bool {
         let service = self.records().managed(name);
         let loss_ms = service.as_ref().and_then(|service| service.loss_ms(&task.side));
+        let shortfall = service
+            .as_ref()
+            .filter(|_| loss_ms != Some(0))
+            .and_then(|service| service.rescue_shortfall(task));
         let further =
             service.map(|service| service.further_losses(&task.from, &task.side)).unwrap_or_default();
         let mut loss = match loss_ms {
@@ -94,6 +98,7 @@ impl Transition<'_> {
         if !further.is_empty() {
             loss += &format!(", apart from {}", further.join(" and "));
         }
+        loss.extend(shortfall.map(|text| format!(". {text}")));
         self.record(Event::NoteAdded {
             author: SYSTEM_OPERATOR.to_owned(),
             text: format!("{} loses {loss}", task.side),

@@ -14,6 +14,7 @@ impl Transition<'_> {
             return;
         }
         let further_losses = task.as_ref().map(|(_, task)| task.further_losses.clone()).unwrap_or_default();
+        let rescued_bytes = task.as_ref().map_or(0, |(_, task)| task.rescued_bytes);
         let managed = task
             .filter(|(_, task)| matches!(task.job, Job::Move | Job::Admit) || task.side == task.from)
             .map(|(name, _)| name);
@@ -39,6 +40,7 @@ impl Transition<'_> {
                 ended_wall_ms,
                 announced_ms,
                 further_losses: further_losses.clone(),
+                rescued_bytes,
             };
             self.services.change_clients(&name, |clients| clients.note_run(run, self.rules));
         }

@@ -6,6 +6,7 @@ mod findings;
 mod loss;
 mod obstacle;
 mod record;
+mod rescue;
 mod traffic;
 
 use baton_lease::Lease;

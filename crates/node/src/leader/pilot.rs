@@ -11,6 +11,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::leader::propose::ProposeError;
+use crate::leader::rescue;
 use crate::leader::sides::{SideQuestion, due_questions};
 use crate::leader::term::LeaderTerm;
 
@@ -27,6 +28,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 enum Subject {
     Orders { service: String },
     Side(SideQuestion),
+    Rescue { service: String },
 }
 
 /// Steers all managed services while this coordinator leads.
@@ -53,6 +55,19 @@ pub(super) async fn follow(term: &Arc<LeaderTerm>) {
                         Subject::Side(question)
                     });
                 }
+            }
+            if let Some(transfer) = term.cluster.read(|state| baton_pilot::due_transfer(state, name, now))
+                && busy.iter().filter(|subject| matches!(subject, Subject::Rescue { .. })).count()
+                    < rescue::MAX_TRANSFERS
+                && busy.insert(Subject::Rescue { service: name.clone() })
+            {
+                let (term, service) = (Arc::clone(term), name.clone());
+                tasks.spawn(async move {
+                    if rescue::carry_out(&term, &service, transfer).await.is_none() {
+                        sleep(RETRY_INTERVAL).await;
+                    }
+                    Subject::Rescue { service }
+                });
             }
             let (term, name, subject) =
                 (Arc::clone(term), name.clone(), Subject::Orders { service: name.clone() });

@@ -74,14 +74,9 @@ impl SideQuestion {
     }
 
     fn query(&self, service: &ManagedService<'_>, verb: &Probe, more: &[(&str, &str)]) -> Option<Query> {
-        let mut params = service.file.values(service.file.side(&self.region)?, service.writer());
-        params.extend(more.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
-        let query = Query::new(&verb.command, Purpose::Perform, verb.timeout_ms, |text| {
-            text.render(&ParamScope(&params))
-        });
-        let agent =
-            service.asked_agent(&self.region).filter(|agent| agent.join.instance.agent == self.agent)?;
-        Some(query.ok()?.with_params(params).with_region(&agent.join.region))
+        side_query(service, &self.region, verb, more)
+            .filter(|(agent, _)| *agent == self.agent)
+            .map(|(_, query)| query)
     }
 
     async fn status(&self, term: &LeaderTerm) -> Option<Command> {
@@ -187,7 +182,23 @@ impl SideQuestion {
     }
 }
 
-fn outputs(answer: QueryAnswer) -> Result<BTreeMap<String, String>, String> {
+/// The agent that answers for a side, and its query for a verb with further parameters.
+pub(super) fn side_query(
+    service: &ManagedService<'_>,
+    region: &str,
+    verb: &Probe,
+    more: &[(&str, &str)],
+) -> Option<(String, Query)> {
+    let mut params = service.file.values(service.file.side(region)?, service.writer());
+    params.extend(more.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
+    let query = Query::new(&verb.command, Purpose::Perform, verb.timeout_ms, |text| {
+        text.render(&ParamScope(&params))
+    });
+    let agent = &service.asked_agent(region)?.join;
+    Some((agent.instance.agent.clone(), query.ok()?.with_params(params).with_region(&agent.region)))
+}
+
+pub(super) fn outputs(answer: QueryAnswer) -> Result<BTreeMap<String, String>, String> {
     match answer.exit_code {
         _ if answer.succeeded => Ok(answer.outputs),
         Some(code) => Err(format!("it exited with code {code}: {}", answer.message)),

@@ -29,7 +29,11 @@ pub(super) fn outage<'a>(facts: &Facts<'a>, why: Why<'a>) -> Option<Concern> {
     let is_failing = failure.as_ref().is_some_and(|(job, _)| keeps_failing(facts, *job, writer));
     let Advice { text, next, needs_person } = advise(facts, why);
     let state = format_outage(name, serves.is_some(), &cause(facts));
-    let sentences = [state].into_iter().chain(failure.map(|(_, why)| why)).chain(text);
+    let sentences = [state]
+        .into_iter()
+        .chain(failure.map(|(_, why)| why))
+        .chain(facts.service.record.rescue_shortfall())
+        .chain(text);
     Some(concern(needs_person.unwrap_or(is_late || is_failing), Vec::from_iter(sentences).join(". "), next))
 }
 

@@ -1,6 +1,7 @@
 //! The rows for each side other than the writer: they close it, stop it, or make it a copy.
 
 use baton_engine::managed::{Order, Relation, Role, Task};
+use baton_engine::services::Obstacle;
 use baton_lease::Ports;
 use baton_plan::managed::Job;
 
@@ -117,7 +118,9 @@ fn has_had_time_to_connect(facts: &Facts<'_>, region: &str) -> bool {
 fn may_change(facts: &Facts<'_>, region: &str) -> bool {
     let (service, record) = (&facts.service, facts.service.record);
     // Whatever keeps clients from the writer can keep the copy from it too, and that copy may have to take over.
-    let is_successor = facts.fails_clients() && service.obstacle(region).is_none();
+    let may_be_rescued =
+        |obstacle| matches!(obstacle, Obstacle::Loss(Some(_))) && service.loss_after_rescue_ms().is_some();
+    let is_successor = facts.fails_clients() && service.obstacle(region).is_none_or(may_be_rescued);
     // Of the copies that could take over, one at a time is changed.
     let is_copy = |region: &str| record.sides.get(region).is_some_and(|side| side.relation == Relation::Copy);
     let is_queued =

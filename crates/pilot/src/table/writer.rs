@@ -81,6 +81,27 @@ pub(super) fn end_promotion<'a>(facts: &Facts<'a>) -> Verdict<'a> {
     }
 }
 
+/// Only the log of a server at rest has an end that a rescue can reach.
+pub(super) fn stop_writer<'a>(facts: &Facts<'a>) -> Verdict<'a> {
+    let (service, writer) = (&facts.service, facts.writer);
+    let Some((id, failover)) = facts.failover().filter(|(_, task)| service.needs_stop(task)) else {
+        return Pass;
+    };
+    let side = facts.side(writer);
+    // Its next answer may show that it can stay the writer.
+    if failover.may_yield
+        && side.failure.is_none()
+        && (!side.is_current() || side.asked_ms <= failover.began_ms)
+    {
+        return Pass;
+    }
+    let mut tasks = service.record.tasks.iter();
+    match tasks.find(|(id, task)| task.job == Job::Start && task.side == writer && facts.state.goes_on(id)) {
+        Some((start, _)) => Verdict::act(Order::Cancel(start.clone()), Why::Moving(id)),
+        None => run(facts, Job::Stop, writer, Why::Moving(id)),
+    }
+}
+
 fn move_to(side: &str) -> Verdict<'_> {
     Verdict::act(Order::Run(Job::Move, side.into()), Why::Takeover(Takeover::Possible(side)))
 }

@@ -55,6 +55,12 @@ pub(crate) static COMMANDS: Object = Object {
             "It changes nothing, and lists in its output `findings` all that would hurt in a move. Baton calls it once a minute.",
         ),
         key(
+            "export",
+            ACTION,
+            "It writes the log after `$BATON_PARAM_RESCUE_FROM` into `$BATON_RESCUE_FILE`, also for a server that is down. `import` needs it.",
+        ),
+        key("import", ACTION, "It gives a standby the log in `$BATON_RESCUE_FILE`. `export` needs it."),
+        key(
             "prepare",
             ACTION,
             "It fails if a planned move must not begin. `baton ready` and drills call it too.",

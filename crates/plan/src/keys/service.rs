@@ -55,6 +55,11 @@ pub(crate) static SERVICE_SPEC: Object = Object {
             "With `sides`: the pause between two calls of `status`, from 1s to 1m. Default: 2s.",
         ),
         key(
+            "rescue",
+            Duration,
+            "With `sides`: how long a failover waits for the last writes of a primary whose host lives, from 1s to 1m. `0s` turns the rescue off. Default: 5s.",
+        ),
+        key(
             "canary",
             Shape::Or(&Shape::Flag, &super::SERVICE_CANARY),
             "A client's request, which shows whether the service works. The driver of a database brings one, and `false` turns that off.",

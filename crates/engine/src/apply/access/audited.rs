@@ -159,6 +159,7 @@ fn audited_command(command: &Command) -> Option<AuditedCommand<'_>> {
         | Command::RecordStatus { .. }
         | Command::RecordFindings { .. }
         | Command::RecordProgress { .. }
+        | Command::RecordRescue { .. }
         | Command::Steer { .. }
         | Command::RecordClients { .. }
         | Command::RecordTrace { .. }

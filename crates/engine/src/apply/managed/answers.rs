@@ -1,9 +1,9 @@
-//! Records the answers of `status` and `examine`, and the progress of other verbs.
+//! Records the answers of `status` and `examine`, the progress of other verbs, and the results of a rescue.
 
 use baton_plan::finding::Finding;
 
 use crate::log::{Answer, Moment, Reply, Stamp};
-use crate::managed::{ProgressReport, Status, Surroundings};
+use crate::managed::{ProgressReport, Status, Surroundings, Transfer, TransferResult};
 use crate::state::State;
 
 impl State {
@@ -18,6 +18,7 @@ impl State {
         let surroundings = Surroundings {
             is_open: service.file.has_data() && service.is_open(region),
             unserved_ms: service.unserved_after_ms(region, answer.as_ref().ok()),
+            has_exact_end: service.file.has_verbs_of_0_7(),
         };
         let was_promoting = service.record.is_promoting() && service.writer() == Some(region);
         self.services.change_managed(at, name, Some("its status"), |record| {
@@ -57,6 +58,19 @@ impl State {
         self.services.change_managed(at, name, None, |record| {
             record.note_progress(token, report.clone(), at.stamp.time_ms)
         });
+        Ok(Answer::Done)
+    }
+
+    pub(crate) fn record_rescue(
+        &mut self,
+        at: Moment,
+        name: &str,
+        transfer: &Transfer,
+        result: &TransferResult,
+    ) -> Reply {
+        self.require_managed(name)?;
+        self.services
+            .change_managed(at, name, None, |record| record.note_transfer(transfer, result, at.stamp));
         Ok(Answer::Done)
     }
 

@@ -122,7 +122,8 @@ impl Judge<'_> {
                 self.require_successor(&[Obstacle::NoFence])
             }
             (_, Verb::Stop) => {
-                require(side != from, || refuse(format!("{side} is the primary")))?;
+                let is_fenced = service.record.tasks.values().any(|task| service.is_rescuing(task));
+                require(side != from || is_fenced, || refuse(format!("{side} is the primary")))?;
                 self.require_idle(side)
             }
             (_, Verb::Fence) => self.fence(),
@@ -147,7 +148,9 @@ impl Judge<'_> {
 
     fn object(&self, region: &str, obstacle: Obstacle) -> Verdict {
         let may_pass = matches!(obstacle, Obstacle::NoAnswer | Obstacle::NotRunning | Obstacle::Loss(_));
-        self.wait(if may_pass { PATIENCE_MS } else { 0 }, self.service.describe(region, obstacle))
+        let rescue = self.service.file.rescue.as_ref().filter(|_| self.service.is_rescuing(self.task));
+        let patience_ms = rescue.map_or(0, |rescue| rescue.budget_ms + FINAL_POSITION_MS).max(PATIENCE_MS);
+        self.wait(if may_pass { patience_ms } else { 0 }, self.service.describe(region, obstacle))
     }
 
     fn require_idle(&self, region: &str) -> Result<(), Verdict> {
@@ -245,8 +248,12 @@ impl Judge<'_> {
         if from != side {
             self.close(from)?;
         }
-        self.require_successor(&[])?;
         let waited_ms = service.now.time_ms.saturating_sub(self.runnable_ms);
+        let budget_ms = service.file.rescue.as_ref().map_or(0, |rescue| rescue.budget_ms);
+        if waited_ms < budget_ms && service.awaits_rescue(self.task) {
+            return Err(self.wait(budget_ms, format!("it rescues the last writes of {from}")));
+        }
+        self.require_successor(&[])?;
         let loss_ms = service.loss_ms(side);
         let may_answer = service.has_agent(from) && service.has_keeper(from) && service.role(from).is_none();
         let patience_ms = if service.has_keeper(from) { PATIENCE_MS } else { 0 };

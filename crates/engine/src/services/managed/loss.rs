@@ -83,7 +83,7 @@ impl<'a> ManagedService<'a> {
     }
 
     /// Any awaited copy may be the only one with a commit, so each must answer. Their positions are comparable only after the fence.
-    fn has_all_commits(&self, region: &str, is_lost: impl Fn(&str) -> bool) -> bool {
+    pub(super) fn has_all_commits(&self, region: &str, is_lost: impl Fn(&str) -> bool) -> bool {
         let Some(awaited) = self.record.history.awaited() else { return false };
         let awaited = awaited.iter().map(String::as_str);
         let closed = self.writer().and_then(|writer| self.record.sides.get(writer)?.closed);

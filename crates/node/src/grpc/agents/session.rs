@@ -128,6 +128,7 @@ impl Session {
             Message::Report(report) => self.commit_report(report),
             Message::DrillMarks(ref found) => self.forward_answer(found.question, message),
             Message::Output(ref read) => self.forward_answer(read.question, message),
+            Message::LogPiece(ref piece) => self.forward_answer(piece.question, message),
             Message::CanaryReports(reports) => {
                 self.term.canaries.note_reports(&self.instance.agent, reports, self.term.clock.now());
             }

@@ -12,7 +12,7 @@ pub(super) fn usable_form(
     source: &str,
 ) -> Result<Automation, String> {
     let Automation::Service(service) = &new else { return Ok(new) };
-    let Some(file) = service.managed.as_ref().filter(|file| file.examine.is_some()) else { return Ok(new) };
+    let Some(file) = service.managed.as_ref().filter(|file| file.has_verbs_of_0_7()) else { return Ok(new) };
     let name = &service.about.name;
     // Any agent may be chosen to send the canary.
     let needs_all = service.canary.as_ref().is_some_and(|canary| canary.is_sent_by_driver());

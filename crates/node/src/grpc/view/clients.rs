@@ -54,6 +54,7 @@ pub(super) fn outages(
         announced_loss_ms: outage.announced_ms.flatten(),
         receipts: outage.receipts.iter().map(receipt).collect(),
         further_losses: outage.further_losses.clone(),
+        rescued_bytes: outage.rescued_bytes,
     };
     let all =
         state.service(service).into_iter().flat_map(|(_, record)| record.clients().outages.iter().rev());

@@ -166,9 +166,12 @@ pub(crate) fn readiness(
     let mut plans: Vec<_> =
         surveys.iter().map(|survey| plan(state, survey, result(survey), now_wall_ms)).collect();
     plans.sort_by_key(rank);
-    let service = |loss: &ServiceLoss| api::ServiceReadiness {
-        service: loss.service.clone(),
-        recovery: Some(loss.view(state, result, now_wall_ms)),
+    let service = |loss: &ServiceLoss| {
+        let recovery = loss.view(state, result, now_wall_ms);
+        let after_rescue =
+            state.managed(&loss.service, state.stamp).and_then(|service| service.loss_after_rescue_ms());
+        let server_loss_ms = after_rescue.min(recovery.loss.first().and_then(|of_host| of_host.ms));
+        api::ServiceReadiness { service: loss.service.clone(), recovery: Some(recovery), server_loss_ms }
     };
     let mut services: Vec<_> = losses.iter().map(service).collect();
     services.sort_by_key(|service| service.recovery.as_ref().map(rank));

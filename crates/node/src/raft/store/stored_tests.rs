@@ -638,6 +638,13 @@ fn manage_notes(writer: &mut Writer) {
         writer
             .apply(Command::RecordProgress { service: "notes".into(), token: 1, report })
             .expect("it is taken");
+        let (from, to, lineage, asked) = ("east".into(), "west".into(), "1/2".into(), writer.state.stamp);
+        let transfer = managed::Transfer { from, to, lineage, position: 5, seen: 6, asked }.into();
+        let result =
+            managed::TransferResult { end: Some(7), is_damaged: true, bytes: 9, failure: Some("why".into()) };
+        writer
+            .apply(Command::RecordRescue { service: "notes".into(), transfer, result })
+            .expect("it is taken");
     }
     let page = Some(Question { text: "it is down".into(), next: "baton service show notes".into() });
     let orders = vec![

@@ -19,17 +19,20 @@ use crate::check::fields::Fields;
 use crate::check::values::{is_name, read_duration, read_duration_or_zero, read_keyword, read_name};
 use crate::duration::format;
 use crate::keys::{MANAGED_OBJECTIVES, SERVICE_SPEC};
-use crate::managed::{Job, Managed, ManagedSide};
+use crate::managed::{Job, Managed, ManagedSide, RescueSettings};
 use crate::service::Service;
 
 /// The keys that only a service with `sides` has.
-pub(super) const KEYS: [&str; 8] =
-    ["sides", "uses", "commands", "with", "failover", "objectives", "beside", "every"];
+pub(super) const KEYS: [&str; 9] =
+    ["sides", "uses", "commands", "with", "failover", "objectives", "beside", "every", "rescue"];
 const DERIVED_KEYS: [&str; 7] = ["regions", "active", "limits", "move", "join", "data", "check"];
 const DEFAULT_LEASE_MS: u64 = 5000;
 const DEFAULT_RPO_MS: u64 = 30_000;
 const DEFAULT_INTERVAL_MS: u64 = 2000;
 const MAX_INTERVAL_MS: u64 = 60_000;
+const DEFAULT_RESCUE_MS: u64 = 5000;
+const MIN_RESCUE_MS: u64 = 1000;
+const MAX_RESCUE_MS: u64 = 60_000;
 /// The margin of the lease, and an election.
 const FENCE_DELAY_MS: u64 = 3000;
 
@@ -69,6 +72,7 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>) -> Option<Service> {
     let managed = Managed {
         status: verbs.probe("status", &about.name)?,
         examine: verbs.probe("examine", &about.name),
+        rescue: rescue(&fields, &verbs, &about.name)?,
         interval_ms: interval_ms?,
         plans: plans::generate(&about, &sides, &verbs, lease_ms),
         is_automatic: is_automatic?.unwrap_or(false),
@@ -109,6 +113,24 @@ fn check_active_active(fields: &Fields<'_>, sides: &[ManagedSide]) {
     } else if sides.iter().any(|side| !side.may_take_over) {
         field.report_at_key("all sides of an active-active service serve", "remove `failover: never`");
     }
+}
+
+fn rescue(fields: &Fields<'_>, verbs: &Verbs, service: &str) -> Option<Option<RescueSettings>> {
+    let probes = verbs.probe("export", service).zip(verbs.probe("import", service));
+    let read = |field: Field<'_>| match read_duration_or_zero(field)? {
+        1.. if probes.is_none() => field.refuse(
+            "the service has no `export` and `import`, so Baton cannot rescue its log",
+            "remove `rescue`",
+        ),
+        ms @ (0 | MIN_RESCUE_MS..=MAX_RESCUE_MS) => Some(ms),
+        _ => field.refuse("a rescue gets 1s to 1m", "write `rescue: 5s`, or `rescue: 0s` for none"),
+    };
+    let budget_ms = fields.get("rescue").map_or(Some(DEFAULT_RESCUE_MS), read)?;
+    Some(probes.filter(|_| budget_ms > 0).map(|(export, import)| RescueSettings {
+        export,
+        import,
+        budget_ms,
+    }))
 }
 
 fn interval(field: Field<'_>) -> Option<u64> {

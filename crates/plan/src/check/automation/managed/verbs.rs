@@ -60,6 +60,15 @@ impl Verbs {
                     None
                 }
                 (Some(field), None) if field.is_mapping() && field.fields(&VERB).is_none() => None,
+                (Some(field), None) if matches!(name, "export" | "import") && has_user(field.node) => {
+                    field.report_at_key(
+                        format!(
+                            "`{name}` cannot have a `user`, because only the agent's user can open its file"
+                        ),
+                        "use `runuser` inside of the command",
+                    );
+                    None
+                }
                 (Some(field), None) => template(name, field.node, sides, field)
                     .map(|template| CheckedVerb { template, is_native: false }),
                 (None, Some(node)) => template(name, node, sides, place).map(|mut template| {
@@ -75,7 +84,9 @@ impl Verbs {
         let has = |name: &str| verbs.contains_key(name) || own.as_ref().is_some_and(|own| own.has(name));
         let is_synchronous = sides.iter().any(ManagedSide::is_synchronous);
         let has_data = is_synchronous
-            || ["promote", "follow", "examine", "prepare", "rehearse", "synchronize"].into_iter().any(has);
+            || ["promote", "follow", "examine", "export", "prepare", "rehearse", "synchronize"]
+                .into_iter()
+                .any(has);
         let is_active_active = has("drain") || has("admit");
         let needed = match is_active_active {
             true => Vec::from(OF_ACTIVE_ACTIVE.map(|name| (name, true))),
@@ -86,6 +97,8 @@ impl Verbs {
                 ("promote", has_data),
                 ("follow", has_data),
                 ("synchronize", is_synchronous),
+                ("export", has("import")),
+                ("import", has("export")),
             ],
         };
         if let Some(name) = verbs.keys().find(|name| is_active_active && !OF_ACTIVE_ACTIVE.contains(name)) {
@@ -137,6 +150,10 @@ impl Verbs {
     pub(super) fn probe(&self, name: &str, service: &str) -> Option<Probe> {
         self.get(name, service, &[]).and_then(as_probe)
     }
+}
+
+fn has_user(verb: &Node) -> bool {
+    verb.child_node("user").is_some() || verb.child_node("command").is_some_and(has_user)
 }
 
 pub(super) fn as_probe(verb: StepTemplate) -> Option<Probe> {
@@ -207,7 +224,7 @@ fn as_template(name: &str, verb: &Node, sides: &[ManagedSide]) -> Node {
     if verb.child_node("timeout").is_none() {
         let timeout = match name {
             "status" => "10s",
-            "examine" => "30s",
+            "examine" | "export" | "import" => "30s",
             "follow" | "rehearse" => "12h",
             _ => "5m",
         };

@@ -1,0 +1,115 @@
+//! Whether a copy can get the writes that only the disk of the writer has, and what is left to do for that.
+
+use baton_plan::managed::Job;
+
+use super::ManagedService;
+use crate::managed::{
+    EndedTask, Relation, Rescuable, Role, Task, Transfer, UNFLUSHED_MS, describe_shortfall,
+};
+
+/// The lease of an agent outlasts its host. Without its keeper, only an answer this recent shows that the host lives.
+const ALIVE_MS: u64 = 2500;
+/// The pause before a transfer is repeated, while no promotion waits for it.
+const RETRY_MS: u64 = 2000;
+
+impl ManagedService<'_> {
+    /// What a failover loses at most if the host of the writer lives. `None` if Baton would rescue nothing.
+    pub fn loss_after_rescue_ms(&self) -> Option<u64> {
+        self.file.rescue.as_ref().filter(|_| self.file.is_automatic)?;
+        match self.record.history.rescuable {
+            Rescuable::All => Some(0),
+            Rescuable::Most => Some(self.file.interval_ms + UNFLUSHED_MS),
+            Rescuable::None => None,
+        }
+    }
+
+    /// The transfer to a copy, if that is possible and can help.
+    fn possible_transfer(&self, copy: &str) -> Option<Transfer> {
+        let (record, history, writer) = (self.record, &self.record.history, self.writer()?);
+        let (source, target) = (record.sides.get(writer)?, record.sides.get(copy)?);
+        self.loss_after_rescue_ms()?;
+        let is_alive = self.has_keeper(writer) || self.now.time_ms < source.answered_ms + ALIVE_MS;
+        let has_log = source.fork.is_none() && (record.has_lineage(writer) || source.position().is_none());
+        let is_copy = target.relation == Relation::Copy
+            && record.has_lineage(copy)
+            && self.incompleteness(writer, copy).is_none();
+        let is_allowed = record.pause.is_none() && !record.is_promoting() && history.rescue.victim.is_none();
+        let has_agents = self.has_agent(writer) && self.has_agent(copy);
+        (is_alive
+            && has_log
+            && is_copy
+            && is_allowed
+            && has_agents
+            && !self.has_all_commits(copy, |_| false))
+        .then_some(())?;
+        Some(Transfer {
+            from: writer.to_owned(),
+            to: copy.to_owned(),
+            lineage: history.lineage.clone()?,
+            position: target.position()?,
+            seen: history.floor(self.now.time_ms),
+            asked: self.now,
+        })
+    }
+
+    /// Whether the last transfer leaves nothing to do for this one.
+    fn is_redundant(&self, next: &Transfer) -> bool {
+        let Some((last, result)) = &self.record.history.rescue.last else { return false };
+        let source = &self.record.sides[&next.from];
+        let has_reached_end = result.end.is_some_and(|end| next.position >= end);
+        let has_stalled = next.position <= last.position && last.asked.time_ms >= source.since_ms;
+        last.to == next.to && last.asked.time_ms > source.changed_ms && (has_reached_end || has_stalled)
+    }
+
+    /// The transfer that should begin now for a copy that is to take over.
+    pub fn due_transfer(&self, copy: &str) -> Option<Transfer> {
+        let next = self.possible_transfer(copy).filter(|_| self.role(copy) == Some(Role::Standby))?;
+        let is_old = self
+            .record
+            .history
+            .rescue
+            .last
+            .as_ref()
+            .is_some_and(|(last, _)| self.now.time_ms >= last.asked.time_ms + RETRY_MS);
+        (is_old || !self.is_redundant(&next)).then_some(next)
+    }
+
+    /// Whether a move has fenced the writer, and may rescue its log. A person may move to get rid of a write.
+    pub fn is_rescuing(&self, Task { job, from, side, is_automatic, .. }: &Task) -> bool {
+        let is_failover = *job == Job::Move && *is_automatic && from != side && self.writer() == Some(from);
+        is_failover
+            && self.record.sides.get(from).is_some_and(|own| own.closed.is_some())
+            && self.possible_transfer(side).is_some()
+    }
+
+    /// Whether the log of the writer may still grow, and this move has not tried to stop its server.
+    pub fn needs_stop(&self, failover: &Task) -> bool {
+        let Some(source) = self.record.sides.get(&failover.from).filter(|_| self.is_rescuing(failover))
+        else {
+            return false;
+        };
+        let is_at_rest = source.failure.is_none()
+            && !source.is_changing()
+            && source.status.as_ref().is_some_and(|last| matches!(last.role, Role::Stopped | Role::Standby));
+        let is_stop = |EndedTask { task, .. }: &EndedTask| {
+            task.job == Job::Stop && task.side == failover.from && task.began_ms >= failover.began_ms
+        };
+        !is_at_rest && !self.record.ended.iter().any(is_stop)
+    }
+
+    /// Whether the promotion of a move should wait for its rescue.
+    pub(crate) fn awaits_rescue(&self, failover: &Task) -> bool {
+        let has_work = self.possible_transfer(&failover.side).is_some_and(|next| !self.is_redundant(&next));
+        let awaits_answer = self.record.sides.get(&failover.side).is_some_and(|side| !side.is_current());
+        self.is_rescuing(failover) && (has_work || awaits_answer || self.needs_stop(failover))
+    }
+
+    /// Why a move promotes its side without some writes that the host of the writer may have.
+    pub(crate) fn rescue_shortfall(&self, failover: &Task) -> Option<String> {
+        let lateness = || {
+            self.awaits_rescue(failover)
+                .then(|| describe_shortfall(&failover.from, "the time of `rescue` is over"))
+        };
+        self.record.rescue_shortfall().or_else(lateness)
+    }
+}
