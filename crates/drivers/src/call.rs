@@ -62,6 +62,11 @@ impl Values {
         Ok(self.is_planned() && self.standby()? != self.address()?)
     }
 
+    /// Whether `stop` ends a fenced primary for its rescue. Clients wait meanwhile.
+    pub(crate) fn stops_for_rescue(&self) -> bool {
+        !self.is_planned() && self.is_primary().is_ok_and(|is_primary| is_primary)
+    }
+
     /// Whether the data of this side counts, whatever its server says.
     pub(crate) fn is_primary(&self) -> Result<bool> {
         Ok(self.address()? == self.primary()?)

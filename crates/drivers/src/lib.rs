@@ -12,6 +12,7 @@
 //! | How does a driver wait for an answer, and hold it or its failure? | `client`, `fields`, `failure` |
 //! | Which findings do drivers share, and which refuse a verb? | `findings` |
 //! | How does a server without timelines name its history? | `lineage` |
+//! | What do `export` and `import` get and give? | `rescue` |
 //! | How does an agent send the canary of a driver? | `canary` |
 //! | What does each driver do? | `postgres`, `redis`, `mysql`, `haproxy` |
 
@@ -30,6 +31,7 @@ pub mod net;
 mod postgres;
 mod progress;
 mod redis;
+mod rescue;
 mod runtime;
 
 use std::process::ExitCode;

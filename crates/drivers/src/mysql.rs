@@ -10,17 +10,21 @@
 //! | Which commits wait for a copy? | `synchronous` |
 //! | What would hurt in a move? | `examine`; `findings` decides, and `settings.txt` classes all settings |
 //! | How does the primary change? | `switch`: the verbs `prepare`, `stop` and `promote` |
+//! | How does a copy get the log of a primary that is down? | `export`, `import`, `log_file` |
 //! | How does a side become a copy? | `follow`, and its folder |
 
 mod binlog;
 mod clients;
 mod connection;
 mod examine;
+mod export;
 mod findings;
 mod follow;
 mod gtid;
+mod import;
 mod launcher;
 mod ledger;
+mod log_file;
 mod promotion;
 #[cfg(test)]
 mod recorded;
@@ -38,12 +42,15 @@ use self::launcher::Launcher;
 use self::side::Side;
 use crate::call::{Outputs, Values};
 use crate::exit::refuse;
+use crate::rescue::Transfer;
 
 pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
     let side = &Side::find(values)?;
     match verb {
         "status" => return status::status(side),
         "examine" => return examine::find(side).map(crate::findings::outputs),
+        "export" => return export::export(side, &Transfer::open(&side.values)?),
+        "import" => import::import(side, &Transfer::open(&side.values)?)?,
         "start" => Launcher::find(side)?.start()?,
         "follow" => follow::follow(side)?,
         "prepare" => switch::prepare(side)?,

@@ -15,9 +15,11 @@ mod config;
 mod conninfo;
 mod control;
 mod examine;
+mod export;
 mod findings;
 mod follow;
 mod history;
+mod import;
 mod launcher;
 mod prepare;
 mod promote;
@@ -41,15 +43,22 @@ use anyhow::Result;
 use self::side::Side;
 use crate::call::{Outputs, Values};
 use crate::exit::refuse;
+use crate::host::owner::as_agent;
+use crate::rescue::{self, Transfer};
 
 pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
     let side = &Side::enter(values)?;
+    let transfer = || as_agent(|| Transfer::open(&side.values));
+    let _lock =
+        matches!(verb, "promote" | "follow" | "start").then(|| rescue::lock(&side.data)).transpose()?;
     match verb {
         "status" => return status::status(side),
         "examine" => return examine::find(side).map(crate::findings::outputs),
         "follow" => return follow::follow(side),
         "rehearse" => return rehearse::rehearse(side),
         "stop" => return stop::stop(side),
+        "export" => return export::export(side, &transfer()?),
+        "import" => import::import(side, &transfer()?)?,
         "start" => start::start(side)?,
         "promote" => promote::promote(side)?,
         "prepare" => prepare::prepare(side)?,

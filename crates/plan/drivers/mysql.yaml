@@ -24,5 +24,7 @@ commands:
   stop: {run: exec "$BATON_PROGRAM" driver mysql stop, secrets: *secrets}
   promote: {run: exec "$BATON_PROGRAM" driver mysql promote, secrets: *secrets, timeout: 8760h}
   follow: {run: exec "$BATON_PROGRAM" driver mysql follow, secrets: *secrets, timeout: 8760h}
+  export: {run: exec "$BATON_PROGRAM" driver mysql export}
+  import: {run: exec "$BATON_PROGRAM" driver mysql import, secrets: *secrets}
   prepare: {run: exec "$BATON_PROGRAM" driver mysql prepare, secrets: *secrets}
   synchronize: {run: exec "$BATON_PROGRAM" driver mysql synchronize, secrets: *secrets, timeout: 30s}

@@ -58,6 +58,8 @@ commands:
   stop: {run: exec "$BATON_PROGRAM" driver postgres stop, timeout: 1h}
   promote: {run: exec "$BATON_PROGRAM" driver postgres promote, secrets: *secrets, timeout: 8760h}
   follow: {run: exec "$BATON_PROGRAM" driver postgres follow, secrets: *secrets, timeout: 8760h}
+  export: {run: exec "$BATON_PROGRAM" driver postgres export}
+  import: {run: exec "$BATON_PROGRAM" driver postgres import}
   prepare: {run: exec "$BATON_PROGRAM" driver postgres prepare, secrets: *secrets, timeout: 30m}
   rehearse: {run: exec "$BATON_PROGRAM" driver postgres rehearse, secrets: *secrets}
   synchronize: {run: exec "$BATON_PROGRAM" driver postgres synchronize, secrets: *secrets, timeout: 30s}

@@ -25,7 +25,9 @@ use super::state::{State, Thread};
 use super::switch::demote;
 use super::synchronous::commit_alone;
 use crate::exit::refuse;
+use crate::host::daemon::Daemon;
 use crate::progress::Progress;
+use crate::rescue;
 use crate::runtime::wait_until;
 
 /// Stopping the applier can take as long as its transaction.
@@ -43,6 +45,7 @@ pub(super) fn follow(side: &Side) -> Result<()> {
     let mut primary = Session::remote(side, &side.values.primary()?)?;
     ensure!(State::read(&mut primary)?.is_writer(), "the primary has no lineage yet");
     let launcher = Launcher::find(side)?;
+    let _lock = rescue::lock(launcher.data())?;
     launcher.create_if_empty()?;
     launcher.start()?;
     let pair = &mut Pair { side, launcher, own: Session::local(side)?.waiting(PATIENCE_S), primary };
@@ -67,7 +70,7 @@ pub(super) fn follow(side: &Side) -> Result<()> {
     pair.await_backup()?;
     pair.own.run("SET PERSIST super_read_only = ON")?;
     if own.receiver != Thread::Missing {
-        pair.own.control("STOP REPLICA")?;
+        pair.own.stop_replica()?;
     }
     rejoin(pair)
 }

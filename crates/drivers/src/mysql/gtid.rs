@@ -16,7 +16,7 @@ const UUID_BYTES: usize = 36;
 pub(super) struct Gtids(BTreeMap<String, Vec<Range<u64>>>);
 
 impl Gtids {
-    fn collect(ranges: impl IntoIterator<Item = (String, Range<u64>)>) -> Gtids {
+    pub(super) fn collect(ranges: impl IntoIterator<Item = (String, Range<u64>)>) -> Gtids {
         let (mut ranges, mut set) = (Vec::from_iter(ranges), Gtids::default());
         ranges.sort_by_key(|(_, range)| range.start);
         for (source, range) in ranges.into_iter().filter(|(_, range)| !range.is_empty()) {
@@ -39,6 +39,20 @@ impl Gtids {
 
     pub(super) fn count(&self) -> u64 {
         self.ranges().fold(0, |sum, (_, range)| sum.saturating_add(range.end - range.start))
+    }
+
+    /// Whether the transaction is new. That is quick for the next number of a source.
+    pub(super) fn insert(&mut self, source: &str, number: u64) -> bool {
+        match self.0.get_mut(source).map(Vec::as_mut_slice) {
+            Some([.., last]) if last.end == number => last.end += 1,
+            Some(ranges) if ranges.iter().any(|range| range.contains(&number)) => return false,
+            _ => {
+                *self = Gtids::collect(
+                    self.ranges().chain([(source.to_owned(), number..number.saturating_add(1))]),
+                )
+            }
+        }
+        true
     }
 
     pub(super) fn plus(&self, other: &Gtids) -> Gtids {

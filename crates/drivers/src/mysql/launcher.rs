@@ -6,6 +6,7 @@ use std::process::{Child, Command, Stdio};
 use anyhow::{Context, Result, ensure};
 use rustix::process::Signal;
 
+use super::import::withdraw;
 use super::session::Session;
 use super::side::Side;
 use crate::exit::refuse;
@@ -98,7 +99,7 @@ impl<'a> Launcher<'a> {
                     owner::account().0
                 );
             }
-            Ok(())
+            withdraw(&self.data)
         })?;
         self.end_duplicates()
     }

@@ -1,5 +1,6 @@
 //! What Baton has learnt about a server's own transactions. It is a file, so each part of the log is read once.
 
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Result;
@@ -26,25 +27,35 @@ pub(super) struct Ledger {
     written: Option<(String, Gtids)>,
     /// As that writer, it has lost numbers, which may now stand for other writes than on its copies.
     pub(super) has_gone_back: bool,
+    /// The file that lists those of its binary log. Only a running server can name it.
+    #[serde(default)]
+    pub(super) log_index: PathBuf,
 }
 
 impl Ledger {
+    pub(super) fn read(data: &Path) -> Result<Ledger> {
+        Ok(files::read(&data.join(FILE))?
+            .and_then(|text| serde_json::from_str(&text).ok())
+            .unwrap_or_default())
+    }
+
     /// Reads the state of a server, and brings its ledger up to date. `true` if the ledger now knows all of a copy's own transactions.
     pub(super) fn observe(session: &mut Session) -> Result<(State, Ledger, bool)> {
         // Both must be older than the state. On a primary, a commit that hangs would block the end of the log.
-        let row = session.row("SELECT @@datadir AS data, @@read_only AS read_only")?;
-        let file = std::path::Path::new(row.require("data")?).join(FILE);
-        let old: Ledger =
-            files::read(&file)?.and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_default();
+        let row = session
+            .row("SELECT @@datadir AS data, @@read_only AS read_only, @@log_bin_index AS log_index")?;
+        let data = Path::new(row.require("data")?);
+        let old = Ledger::read(data)?;
         let end = if row.number("read_only")? == 1 { Some(Cursor::at_end(session)?) } else { None };
         let (state, mut ledger) = (State::read(session)?, old.clone());
         ledger.note(&state);
+        ledger.log_index = row.get("log_index").into();
         let is_complete = ledger.classify(session, &state.own_transactions())?;
         if is_complete {
             ledger.cursor = end.filter(|_| !state.is_writer());
         }
         if ledger != old {
-            files::write_mark(&file, &serde_json::to_string(&ledger)?);
+            files::write_mark(&data.join(FILE), &serde_json::to_string(&ledger)?);
         }
         Ok((state, ledger, is_complete))
     }

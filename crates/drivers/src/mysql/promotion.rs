@@ -43,6 +43,12 @@ impl Promotion {
         Ok(files::read(&data.join(lineage::FILE))?.map(|text| parse(&text).unwrap_or_default()))
     }
 
+    /// The transactions of other servers since the promotion do not count, so a copy is never ahead of its primary.
+    pub(super) fn position_of(&self, transactions: &Gtids) -> u64 {
+        let Promotion { writer, base, .. } = self;
+        base.minus(&base.of_server(writer)).plus(&transactions.of_server(writer)).count()
+    }
+
     pub(super) fn keep(&self, data: &Path) {
         files::write_mark(
             &data.join(lineage::FILE),

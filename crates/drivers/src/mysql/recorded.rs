@@ -59,6 +59,7 @@ fn the_role_and_the_position_follow_from_one_answer() {
         for (story, name, changes, expected) in [
             ("a primary", "primary", "", (true, 3)),
             ("a commit is under way", "primary", "owned=E:4#9", (true, 4)),
+            ("a transaction has arrived in part", "replica", "owned=E:4#9", (false, 3)),
             ("a primary has restarted", "primary", "read_only=1", (false, 3)),
             ("a replica is not read-only yet", "replica", "", (false, 3)),
             ("a replica is promoted by hand", "replica", "applier=OFF; receiver=OFF", (true, 3)),

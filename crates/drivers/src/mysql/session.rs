@@ -11,7 +11,7 @@ use crate::call::Address;
 use crate::client::BlockingClient;
 use crate::failure::has_code;
 use crate::fields::Fields;
-use crate::runtime::{block_on, within};
+use crate::runtime::{block_on, holds_within, within};
 
 pub(super) struct Session {
     client: BlockingClient<Connection>,
@@ -119,6 +119,20 @@ impl Session {
     /// Runs such a statement for the channel that Baton owns.
     pub(super) fn control(&mut self, sql: &'static str) -> Result<()> {
         self.run(&format!("{} FOR CHANNEL ''", self.translate(sql)))
+    }
+
+    /// Stops that channel. A parallel applier would wait a minute for the rest of a transaction that has arrived in part, unless it is killed.
+    pub(super) fn stop_replica(&mut self) -> Result<()> {
+        const APPLIER: &str =
+            "SELECT processlist_id FROM performance_schema.replication_applier_status_by_coordinator
+            JOIN performance_schema.threads USING (thread_id) WHERE channel_name = ''";
+        self.control("STOP REPLICA IO_THREAD")?;
+        if let Some(id) = self.column(APPLIER)?.pop()
+            && self.run(&format!("KILL {id}")).is_ok()
+        {
+            holds_within(self.patience, || Ok(self.column(APPLIER)?.is_empty()))?;
+        }
+        self.control("STOP REPLICA")
     }
 
     /// Runs statements that `super_read_only` forbids. They enter no log.

@@ -100,14 +100,13 @@ impl State {
 
     /// The transactions that it would have as the primary. A promotion applies the relay log, unless that has failed before.
     pub(super) fn available_transactions(&self) -> Gtids {
-        let own = self.executed.plus(&self.owned);
+        // An applier also owns a transaction that has arrived only in part.
+        let own = self.executed.plus(&self.owned.of_server(&self.uuid));
         if matches!(self.applier, Thread::Failed { .. }) { own } else { own.plus(&self.received) }
     }
 
-    /// The transactions of other servers since the promotion do not count, so a copy is never ahead of its primary.
     pub(super) fn position(&self) -> u64 {
-        let Promotion { writer, base, .. } = &self.promotion;
-        base.minus(&base.of_server(writer)).plus(&self.available_transactions().of_server(writer)).count()
+        self.promotion.position_of(&self.available_transactions())
     }
 
     /// The transactions that have begun on this copy since the promotion.

@@ -4,6 +4,7 @@ use anyhow::{Result, ensure};
 
 use super::clients;
 use super::examine::require_first_setup;
+use super::import::count_imported;
 use super::launcher::{CREATING, Launcher};
 use super::ledger::Ledger;
 use super::promotion::{Promotion, record_events};
@@ -16,6 +17,9 @@ use crate::failure::{Cause, has_cause};
 use crate::host::daemon::Daemon;
 use crate::host::files;
 use crate::lineage;
+
+const RESCUABLE: &str =
+    "CASE WHEN @@binlog_encryption THEN 'none' WHEN @@sync_binlog <> 1 THEN 'most' ELSE 'all' END";
 
 pub(super) fn status(side: &Side) -> Result<Outputs> {
     match of_running(side) {
@@ -77,11 +81,20 @@ fn of_primary(side: &Side, session: &mut Session, state: &mut State, kept: Promo
     if commits != Commits::Blocked {
         _ = record_events(session);
     }
-    Ok([vec![("role", "primary".to_owned()), ("follows", false.to_string())], commits.outputs()].concat())
+    Ok([
+        vec![
+            ("role", "primary".to_owned()),
+            ("follows", false.to_string()),
+            ("rescuable", session.get(RESCUABLE)?),
+        ],
+        commits.outputs(),
+    ]
+    .concat())
 }
 
 fn of_standby(side: &Side, session: &mut Session, state: &mut State, kept: Promotion) -> Result<Outputs> {
     let mut outputs = vec![("role", "standby".to_owned())];
+    count_imported(side, session, state)?;
     let is_receiving = state.receiver == Thread::Running;
     if is_receiving && state.promotion.lineage.is_empty() && state.source == kept.writer {
         state.promotion = kept;

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 
+use super::import::count_imported;
 use super::launcher::Launcher;
 use super::ledger::Ledger;
 use super::promotion::enable_events;
@@ -18,7 +19,8 @@ use crate::findings::permit_move;
 use crate::host::daemon::Daemon;
 use crate::lineage;
 use crate::progress::Progress;
-use crate::runtime::holds_within;
+use crate::rescue;
+use crate::runtime::{block_on, holds_within};
 
 const READ_ONLY: &str = "SET PERSIST super_read_only = ON";
 const MAY_BE_HELD: &str = "a backup's lock or a long query may hold it up";
@@ -73,6 +75,9 @@ fn await_no_obstacle(mut find: impl FnMut() -> Result<Option<String>>) -> Result
 
 /// The server stays up and becomes read-only, which is much faster than a restart.
 pub(super) fn stop(side: &Side) -> Result<()> {
+    if side.values.stops_for_rescue() && !greets(side) {
+        return Launcher::find(side)?.kill();
+    }
     let session = Session::local(side);
     if side.values.hands_over()? {
         return match session {
@@ -80,7 +85,19 @@ pub(super) fn stop(side: &Side) -> Result<()> {
             session => hand_over(side, &mut session.map_err(|error| refusal(format!("{error:#}")))?),
         };
     }
-    session.and_then(|session| demote(&mut session.waiting(3))).or_else(|_| Launcher::find(side)?.kill())
+    let patience_s = if side.values.stops_for_rescue() { 1 } else { 3 };
+    session
+        .and_then(|session| demote(&mut session.waiting(patience_s)))
+        .or_else(|_| Launcher::find(side)?.kill())
+}
+
+/// Tells a frozen server sooner than a login does.
+fn greets(side: &Side) -> bool {
+    let greeting = async { tokio::net::UnixStream::connect(&side.socket).await?.readable().await };
+    matches!(
+        block_on(async { tokio::time::timeout(Duration::from_millis(300), greeting).await }),
+        Ok(Ok(Ok(())))
+    )
 }
 
 /// The sessions end first, so that no client hears of a commit that has stopped waiting for a copy.
@@ -108,6 +125,7 @@ fn hand_over(side: &Side, session: &mut Session) -> Result<()> {
 
 pub(super) fn promote(side: &Side) -> Result<()> {
     let session = &mut Session::local(side)?.waiting(60);
+    let _lock = rescue::lock(session.get("@@datadir")?.as_ref())?;
     let state = State::read(session)?;
     // Clients are waiting now. In a planned move, `prepare` has waited for backups, and readers may go on.
     if !side.values.is_planned() || clients::backup(session, &state)?.is_some() {
@@ -116,8 +134,8 @@ pub(super) fn promote(side: &Side) -> Result<()> {
     commit_alone(session)?;
     if state.receiver != Thread::Missing {
         session.control("STOP REPLICA IO_THREAD")?;
-        apply_relay_log(session)?;
-        session.control("STOP REPLICA")?;
+        apply_relay_log(side, session)?;
+        session.stop_replica()?;
         session.control("RESET REPLICA ALL")?;
     }
     session.run("SET PERSIST_ONLY super_read_only = ON; SET GLOBAL read_only = ON")?;
@@ -130,9 +148,10 @@ pub(super) fn promote(side: &Side) -> Result<()> {
 }
 
 /// The primary may have acknowledged all of it, so nothing but a person gives it up.
-fn apply_relay_log(session: &mut Session) -> Result<()> {
+fn apply_relay_log(side: &Side, session: &mut Session) -> Result<()> {
     const APPLYING: &str = "applying the relay log";
-    let state = State::read(session)?;
+    let mut state = State::read(session)?;
+    count_imported(side, session, &mut state)?;
     let goal = state.received.minus(&state.executed);
     if goal.is_empty() {
         return Ok(());

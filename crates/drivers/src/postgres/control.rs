@@ -23,6 +23,8 @@ pub(super) struct Control {
     pub(super) system: u64,
     pub(super) state: State,
     pub(super) checkpoint: u64,
+    /// The tables of a standby may have changes up to here, so it cannot do with less log.
+    pub(super) consistent_at: u64,
     /// After a crash or a promotion, the server may be on a later one.
     pub(super) timeline: u32,
     pub(super) segment_bytes: u64,
@@ -76,6 +78,7 @@ impl Control {
                 other => anyhow::bail!("it has the unknown state {other:?}"),
             },
             checkpoint: parse_lsn(get("Latest checkpoint location")?)?,
+            consistent_at: parse_lsn(get("Minimum recovery ending location")?)?,
             timeline: timeline("Latest checkpoint's TimeLineID")?
                 .max(timeline("Min recovery ending loc's timeline")?),
             segment_bytes: get("Bytes per WAL segment")?.parse()?,

@@ -35,7 +35,7 @@ use super::launcher::Launcher;
 use super::server::Phase;
 use super::side::{STANDBY_SIGNAL, Side};
 use super::stop::clear_targets;
-use super::stored::Stored;
+use super::stored::{Stored, damage_marker};
 use super::synchronous::STANDBY_NAMES;
 use crate::call::Outputs;
 use crate::exit::{refusal, refuse};
@@ -99,10 +99,16 @@ fn rejoin(launcher: &Launcher<'_>, primary: &Primary) -> Result<RejoinMethod> {
 
     stop(launcher, primary)?;
     let own = Stored::read(side)?;
-    let Rejoin { method, own_log_from, fork } = decide(&own)?;
+    let Rejoin { mut method, mut own_log_from, fork } = decide(&own)?;
+    let is_damaged = fork.into_iter().chain(own.end).any(|end| damage_marker(side, end).exists());
+    if is_damaged {
+        (method, own_log_from) = (RejoinMethod::Copy, own_log_from.or(fork));
+    }
     // A copy that has never started has no writes of its own.
     let has_run = !side.file("backup_label").exists();
-    if let Some(fork) = fork.filter(|_| has_run && method != RejoinMethod::Follow && !discards_all) {
+    if let Some(fork) =
+        fork.filter(|_| has_run && method != RejoinMethod::Follow && !discards_all && !is_damaged)
+    {
         late_commits::require_none(side, primary, &own, fork)?;
     }
     let saved = Saved::log(side, &own.log, own_log_from.filter(|_| has_run))?;

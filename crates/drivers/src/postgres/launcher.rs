@@ -193,6 +193,16 @@ impl<'a> Launcher<'a> {
         stopped
     }
 
+    /// Kills the server and ends its unit. A shutdown would make a checkpoint, which takes long, and removes log.
+    pub(super) fn halt(&self) -> Result<()> {
+        self.side.signal(Signal::STOP)?;
+        if let Some(unit) = self.unit.as_ref().filter(|unit| unit.is_manageable()) {
+            _ = unit.begin_stop();
+        }
+        self.side.kill()?;
+        self.side.abort()
+    }
+
     /// Ends the server and its unit at once.
     pub(super) fn abort(&self) -> Result<()> {
         self.shut_down(Duration::ZERO)?;

@@ -17,6 +17,7 @@ use crate::fields::Fields;
 use crate::host::process::Process;
 use crate::host::{files, program};
 use crate::progress::Progress;
+use crate::rescue::IMPORTED;
 use crate::runtime::{catch_termination, is_ended, wait_until};
 
 const PROMOTING: &str = "promoting the server";
@@ -38,7 +39,8 @@ pub(super) fn promote(side: &Side) -> Result<()> {
         side.kill()?;
         files::unlink(&side.file("promote"))?;
     }
-    promoted
+    promoted?;
+    files::unlink(&side.file(IMPORTED))
 }
 
 fn prepare_and_promote(side: &Side, progress: &mut Progress) -> Result<()> {

@@ -8,13 +8,16 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::control::{Control, State};
+use super::export::write_log;
 use super::findings::{self, Server};
 use super::history::{History, format_lsn, parse_lsn};
+use super::import::extend_log;
 use super::server::{Phase, PidFile};
 use super::side::Side;
 use super::slots::Slot;
 use super::status::Answer;
 use super::stored::Stored;
+use crate::rescue::{LogEnd, Transfer};
 
 pub(super) const VERSIONS: [u32; 2] = [15, 18];
 const SEGMENT_BYTES: u64 = 1 << 20;
@@ -256,5 +259,41 @@ fn a_logical_slot_survives_only_if_the_standby_has_a_lasting_one() {
             find(&standby, &with("primary", "", |slot| slot.fails_over = true)),
             "risk failover-slots:feed"
         );
+    }
+}
+
+/// Exports from one server, and imports into another whose log ends at `from`. Returns both ends.
+fn rescue(
+    source: &Recorded,
+    copy: &Recorded,
+    from: u64,
+    seen: Option<u64>,
+) -> (Option<LogEnd>, anyhow::Result<Option<u64>>) {
+    copy.segment(1, 0).set_len(from % SEGMENT_BYTES).and(copy.segment(1, 0).set_len(SEGMENT_BYTES)).unwrap();
+    let transfer = Transfer {
+        file: tempfile::tempfile().unwrap(),
+        lineage: String::new(),
+        from,
+        seen: seen.unwrap_or(0),
+    };
+    let (end, log) = (write_log(&source.stored().log, &transfer, seen.is_none()).unwrap(), copy.stored().log);
+    (end, extend_log(&log, from, &transfer.file).and_then(|()| log.end_after(from)))
+}
+
+#[test]
+fn a_copy_gets_the_valid_log_that_continues_its_own() {
+    for version in VERSIONS {
+        let (source, copy) = (Recorded::of(version), Recorded::of(version));
+        let [first, .., last] = source.plain_commits()[..] else { panic!("too few commits") };
+        let play = |seen| {
+            let (end, reached) = rescue(&source, &copy, first, seen);
+            (end.map(|end| (end.position, end.is_damaged)), reached.ok().flatten())
+        };
+        assert_eq!(play(None), (Some((source.end(), false)), Some(source.end())));
+        assert_eq!(play(Some(last + 8)), (None, Some(last)), "a running server has flushed less");
+        source.damage(last);
+        assert_eq!(play(None), (Some((last, true)), Some(last)));
+        copy.damage(first - 8);
+        assert_eq!(play(None).1, None, "the logs differ");
     }
 }

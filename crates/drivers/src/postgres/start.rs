@@ -5,10 +5,13 @@ use std::time::Duration;
 use anyhow::Result;
 
 use super::follow::remove_unfinished_copy;
+use super::import::withdraw;
 use super::launcher::Launcher;
 use super::server::Phase;
-use super::side::Side;
+use super::side::{STANDBY_SIGNAL, Side};
 use crate::exit::refuse;
+use crate::rescue::IMPORTED;
+use crate::runtime::{sleep, wait_until};
 
 pub(super) fn start(side: &Side) -> Result<()> {
     side.require_database()?;
@@ -26,5 +29,21 @@ pub(super) fn start(side: &Side) -> Result<()> {
     }
     remove_unfinished_copy(side)?;
     launcher.remove_temporary_settings();
+    if side.file(IMPORTED).exists() && side.file(STANDBY_SIGNAL).exists() && !replays_its_log(&launcher)? {
+        withdraw(side)?;
+    }
     launcher.start(None, || Ok(()))
+}
+
+/// Starts a standby, and tells whether it survives its replay. That goes on after the server has let clients in.
+fn replays_its_log(launcher: &Launcher<'_>) -> Result<bool> {
+    let side = launcher.side;
+    if launcher.start(None, || Ok(())).is_ok() {
+        wait_until(|| {
+            let before = side.replay_progress();
+            sleep(Duration::from_secs(2))?;
+            Ok(side.replay_progress() == before)
+        })?;
+    }
+    Ok(side.server()?.is_some())
 }

@@ -38,6 +38,8 @@ pub(super) struct Answer {
     has_awaited: bool,
     committed: Option<u64>,
     has_slots: bool,
+    /// A primary acknowledges some commits before they are on its disk.
+    flushes_late: Option<bool>,
 }
 
 /// The server from which a standby streams.
@@ -176,6 +178,7 @@ fn of_running(side: &Side, session: &Session) -> Result<Outputs> {
     let mut outputs = role(if answer.is_standby { "standby" } else { "primary" });
     outputs.extend([("position", position.to_string()), ("lineage", history.lineage(answer.system()))]);
     outputs.extend(answer.committed.map(|number| ("committed", number.to_string())));
+    outputs.extend((answer.flushes_late == Some(true)).then(|| ("rescuable", "most".to_owned())));
     if answer.is_standby {
         outputs.extend(answer.followed(side).map(|host| ("follows", host)));
     } else if !answer.awaited.is_empty() {

@@ -22,6 +22,9 @@ pub(super) fn stop(side: &Side) -> Result<Outputs> {
         eprintln!("warning: {error:#}");
     }
     files::touch(&side.file(STANDBY_SIGNAL))?;
+    if side.values.stops_for_rescue() {
+        return launcher.halt().map(|()| Outputs::new());
+    }
     // A server that continued later would commit what its clients had sent before the fence.
     let socket = server.as_ref().and_then(|file| file.socket.as_ref()).filter(|_| !side.values.is_planned());
     if socket

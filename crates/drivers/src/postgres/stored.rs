@@ -1,5 +1,7 @@
 //! Where a server stands, by its files.
 
+use std::path::PathBuf;
+
 use anyhow::Result;
 
 use super::control::Control;
@@ -24,6 +26,11 @@ impl Stored {
         let end = log.end_after(control.checkpoint)?.filter(|end| *end > control.checkpoint);
         Ok(Stored { control, log, end })
     }
+}
+
+/// `export` leaves this file if the log has lost records after this position. The tables may have their changes, so no rewind helps.
+pub(super) fn damage_marker(side: &Side, end: u64) -> PathBuf {
+    side.file(&format!("baton.damaged-{end}"))
 }
 
 /// The log of a server that has reached at least this timeline. A later one counts only if the server has log of it.

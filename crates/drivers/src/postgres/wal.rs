@@ -2,6 +2,7 @@
 
 use std::fs::File;
 use std::io::ErrorKind;
+use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
@@ -35,6 +36,8 @@ pub(super) struct Log {
 pub(super) struct Record {
     /// Where the next one may begin.
     pub(super) end: u64,
+    /// A switch of the log leaves its segment unused from here on.
+    pub(super) padded_from: Option<u64>,
     bytes: Vec<u8>,
 }
 
@@ -65,7 +68,7 @@ impl Log {
     }
 
     /// A new timeline begins with a copy of the whole segment.
-    fn path(&self, position: u64) -> PathBuf {
+    pub(super) fn path(&self, position: u64) -> PathBuf {
         let timeline = self.history.timeline_at(self.segment_of(position) + self.segment_bytes - 1);
         self.directory.join(format!(
             "{timeline:08X}{:08X}{:08X}",
@@ -86,7 +89,54 @@ impl Log {
     }
 
     pub(super) fn has_segment(&self, position: u64) -> Result<bool> {
-        Ok(self.page_in(&self.path(position), self.segment_of(position))?.is_some())
+        self.has_page(self.segment_of(position))
+    }
+
+    pub(super) fn has_page(&self, address: u64) -> Result<bool> {
+        Ok(self.page_in(&self.path(address), address)?.is_some())
+    }
+
+    /// The parts of a range that lie in one segment each.
+    pub(super) fn parts(&self, range: Range<u64>) -> impl Iterator<Item = Range<u64>> {
+        let starts = (self.segment_of(range.start)..range.end).step_by(self.segment_bytes as usize);
+        starts.map(move |start| start.max(range.start)..range.end.min(start + self.segment_bytes))
+    }
+
+    /// The log in one such part.
+    pub(super) fn bytes(&self, part: Range<u64>) -> Result<Vec<u8>> {
+        let (path, mut bytes) = (self.path(part.start), vec![0; (part.end - part.start) as usize]);
+        let read = File::open(&path)
+            .and_then(|file| file.read_exact_at(&mut bytes, part.start % self.segment_bytes));
+        read.map(|()| bytes).with_context(|| format!("cannot read {}", path.display()))
+    }
+
+    /// Whether a whole record follows the end of the valid log. A crash leaves at most a part of one.
+    pub(super) fn has_record_after(&self, end: u64) -> Result<bool> {
+        let first = self.segment_of(end);
+        let later = self.files_from(first + self.segment_bytes)?;
+        let later = later.iter().filter_map(|path| segment_start(files::name(path), self.segment_bytes));
+        let pages = ((end + 1).next_multiple_of(self.page_bytes)..first + self.segment_bytes)
+            .step_by(self.page_bytes as usize);
+        for page in pages.chain(later) {
+            if self.read_while(page, |_| Ok(false))?.is_some() {
+                return Ok(true);
+            }
+        }
+        let Some(page) = self.page_in(&self.path(end), end - end % self.page_bytes)? else {
+            return Ok(false);
+        };
+        // A record that fits into its page is written at once, so it is whole or absent.
+        let header = if end == first { FIRST_PAGE_HEADER } else { PAGE_HEADER };
+        let rest = &page[(end % self.page_bytes).max(header) as usize..];
+        let is_record = |at: usize| {
+            let bytes = rest[at..]
+                .get(..read_u32(rest, at).unwrap_or(0) as usize)
+                .filter(|bytes| bytes.len() >= RECORD_HEADER);
+            bytes.is_some_and(|bytes| {
+                at == 0 || Record { end, padded_from: None, bytes: bytes.to_vec() }.is_whole()
+            })
+        };
+        Ok((0..rest.len()).step_by(ALIGNMENT as usize).any(is_record))
     }
 
     /// The files of any timeline with log at or after this position.
@@ -125,7 +175,16 @@ impl Log {
         segment: u64,
         mut visit: impl FnMut(&Record) -> Result<()>,
     ) -> Result<Option<u64>> {
-        let (mut address, mut end, mut bytes) = (segment, None, Vec::new());
+        self.read_while(segment, |record| visit(record).map(|()| true))
+    }
+
+    /// The same from any page, until `goes_on` says no.
+    pub(super) fn read_while(
+        &self,
+        first_page: u64,
+        mut goes_on: impl FnMut(&Record) -> Result<bool>,
+    ) -> Result<Option<u64>> {
+        let (mut address, mut end, mut bytes) = (first_page, None, Vec::new());
         'pages: while let Some(page) = self.page_in(&self.path(address), address)? {
             let mut at =
                 if address.is_multiple_of(self.segment_bytes) { FIRST_PAGE_HEADER } else { PAGE_HEADER }
@@ -147,17 +206,24 @@ impl Log {
                 if bytes.len() < length {
                     break;
                 }
-                let record = Record { end: address + at as u64, bytes: std::mem::take(&mut bytes) };
+                let mut record =
+                    Record { end: address + at as u64, padded_from: None, bytes: std::mem::take(&mut bytes) };
                 if !record.is_whole() {
                     break 'pages;
                 }
-                visit(&record)?;
-                if record.kind(0xF0) == SWITCH {
-                    address = record.end.next_multiple_of(self.segment_bytes);
-                    end = Some(address);
-                    continue 'pages;
+                let ends_segment = record.kind(0xF0) == SWITCH;
+                if ends_segment {
+                    record.padded_from =
+                        Some(record.end).filter(|end| !end.is_multiple_of(self.segment_bytes));
+                    record.end = record.end.next_multiple_of(self.segment_bytes);
                 }
                 end = Some(record.end);
+                if !goes_on(&record)? {
+                    break 'pages;
+                } else if ends_segment {
+                    address = record.end;
+                    continue 'pages;
+                }
             }
             address += self.page_bytes;
         }
@@ -174,6 +240,10 @@ impl Record {
 
     fn kind(&self, operation_bits: u8) -> (u8, u8) {
         (self.bytes[17], self.bytes[16] & operation_bits)
+    }
+
+    pub(super) fn size(&self) -> u64 {
+        self.bytes.len() as u64
     }
 
     pub(super) fn transaction(&self) -> u32 {

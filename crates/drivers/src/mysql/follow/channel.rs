@@ -73,7 +73,7 @@ pub(super) fn connect(pair: &mut Pair<'_>) -> Result<Replication> {
             .join(", ");
     own.run("SET GLOBAL super_read_only = ON")?;
     if State::read(own)?.receiver != Thread::Missing {
-        own.control("STOP REPLICA")?;
+        own.stop_replica()?;
         own.control("RESET REPLICA")?;
     }
     let skipped = ledger::published(primary)?.shared_with(&primary.purged()?).minus(&own.executed()?);

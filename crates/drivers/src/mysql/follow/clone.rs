@@ -53,7 +53,7 @@ pub(super) fn clone(pair: &mut Pair<'_>, _: Saved) -> Result<()> {
     // Without its lineage and its channel, an unfinished copy cannot pass for a whole one.
     let state = State::read(own)?;
     if state.receiver != Thread::Missing {
-        own.control("STOP REPLICA")?;
+        own.stop_replica()?;
         own.control("RESET REPLICA ALL")?;
     }
     own.run_unlogged("DROP TABLE IF EXISTS baton.lineage")?;

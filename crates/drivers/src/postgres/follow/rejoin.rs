@@ -44,9 +44,8 @@ impl Rejoin {
             primary.continues(&log.history) && end.is_some_and(|end| end <= fork.unwrap_or(flushed));
         let can_follow = match control.state {
             // Otherwise another primary has written to its timeline too.
-            State::ShutDown => is_contained && *end == fork,
+            State::ShutDown | State::InProduction | State::Changing => is_contained && *end == fork,
             State::Recovering | State::ShutDownStandby => is_contained && !discards_all,
-            State::InProduction | State::Changing => false,
         };
         if can_follow {
             return Rejoin { method: RejoinMethod::Follow, fork, own_log_from: None };
@@ -98,7 +97,8 @@ mod tests {
                 (Follow, None),
             ),
             ("a stop after a failover", server(ShutDown, old, Some(6)), false, (Rewind, Some(5))),
-            ("a crash", server(InProduction, old, Some(5)), false, (Rewind, Some(5))),
+            ("a crash", server(InProduction, old, Some(6)), false, (Rewind, Some(5))),
+            ("a crash and a rescue", server(InProduction, old, Some(5)), false, (Follow, None)),
             (
                 "a primary that has run on an older disk",
                 server(ShutDown, old, Some(3)),

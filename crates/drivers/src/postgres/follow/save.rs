@@ -59,11 +59,7 @@ impl Saved {
 pub(super) fn place_beside(side: &Side, suffix: &str) -> PathBuf {
     let [beside, in_scratch] = side.places_beside(suffix);
     let parent = beside.ancestors().skip(1).find(|path| path.exists());
-    if parent.is_some_and(|parent| as_agent(|| files::is_writable(parent))) {
-        beside
-    } else {
-        in_scratch
-    }
+    if parent.is_some_and(|parent| as_agent(|| files::is_writable(parent))) { beside } else { in_scratch }
 }
 
 pub(super) fn make_own_directory(path: &Path) -> Result<()> {

@@ -19,5 +19,7 @@ SELECT
   coalesce(current_setting('baton.synchronous_standby_names', true), '') <> '' AS has_awaited,
   CASE WHEN NOT pg_is_in_recovery() THEN coalesce((SELECT id FROM txid_snapshot_xmax(txid_current_snapshot()) next,
     generate_series(next - 1, greatest(next - 100, 3), -1) id WHERE txid_status(id) = 'committed' LIMIT 1), 0) END AS committed,
+  CASE WHEN NOT pg_is_in_recovery() THEN 'off' IN (current_setting('synchronous_commit'), current_setting('fsync'))
+    OR EXISTS (SELECT FROM pg_db_role_setting WHERE setconfig::text ~* 'synchronous_commit=(off|false|no|0)') END AS flushes_late,
   EXISTS (SELECT FROM pg_get_replication_slots() WHERE starts_with(slot_name, 'baton_')) AS has_slots
 FROM pg_control_system(), pg_control_init()

@@ -1,0 +1,127 @@
+//! The verb `import`, and its reversal. The rescued log becomes a file of the relay log, so the server applies it like any other.
+
+use std::fs::{self, File};
+use std::io::{self, Read};
+use std::os::unix::fs::{FileExt, MetadataExt};
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
+use serde::{Deserialize, Serialize};
+
+use super::clients;
+use super::export::{Contents, listed_files};
+use super::gtid::Gtids;
+use super::session::Session;
+use super::side::Side;
+use super::state::{State, Thread};
+use crate::exit::refuse;
+use crate::host::owner::as_owner_of;
+use crate::host::{discard, files};
+use crate::rescue::{IMPORTED, Transfer, lock_for_import};
+
+const MAX_CONTENTS_BYTES: u64 = 1 << 20;
+
+/// A file of the relay log that has come from an import. The server does not count its transactions as received.
+#[derive(Serialize, Deserialize)]
+struct Imported {
+    path: PathBuf,
+    inode: u64,
+    length: u64,
+    transactions: Gtids,
+    /// The file that it has replaced, which has no transaction.
+    empty: Vec<u8>,
+}
+
+impl Imported {
+    /// The server removes a file once it has applied that, and all files at a `RESET REPLICA`.
+    fn list(data: &Path) -> Result<Vec<Imported>> {
+        let mut all: Vec<Imported> = files::read(&data.join(IMPORTED))?
+            .and_then(|text| serde_json::from_str(&text).ok())
+            .unwrap_or_default();
+        all.retain(|one| {
+            fs::metadata(&one.path).is_ok_and(|file| (file.ino(), file.len()) == (one.inode, one.length))
+        });
+        Ok(all)
+    }
+}
+
+/// Adds the imported transactions to those that a server has received. One that has restarted may have skipped them.
+pub(super) fn count_imported(side: &Side, session: &mut Session, state: &mut State) -> Result<()> {
+    if matches!(state.applier, Thread::Failed { .. } | Thread::Missing) || !state.data.join(IMPORTED).exists()
+    {
+        return Ok(());
+    }
+    let time = |path: &Path| fs::metadata(path).and_then(|file| file.modified()).ok();
+    for one in Imported::list(&state.data)?.iter().filter(|one| time(&one.path) > time(&side.socket)) {
+        state.received = state.received.plus(&one.transactions);
+    }
+    state.executed = session.executed()?;
+    Ok(())
+}
+
+pub(super) fn import(side: &Side, transfer: &Transfer) -> Result<()> {
+    let (length, Contents { needed, transactions }) =
+        read_contents(&transfer.file).context("the rescued log is incomplete")?;
+    let session = &mut Session::local(side)?;
+    let data = PathBuf::from(session.get("@@datadir")?);
+    let _lock = lock_for_import(&data)?;
+    let mut state = State::read(session)?;
+    count_imported(side, session, &mut state)?;
+    transfer.require_lineage(&state.promotion.lineage)?;
+    if !state.is_read_only || matches!(state.applier, Thread::Failed { .. } | Thread::Missing) {
+        refuse!("the server is no replica that applies its relay log");
+    } else if !state.available_transactions().contains(&needed) {
+        refuse!("the rescued log does not continue that of the copy");
+    }
+    let index = PathBuf::from(session.get("@@relay_log_index")?);
+    // A lock or a long query would hold the applier up. The promotion ends these sessions anyway.
+    clients::end_all(session)?;
+    session.stop_replica()?;
+    let hand_over = || {
+        let before = listed_files(&data, &index)?;
+        // The last file but one is then empty, and the server neither writes nor reads it.
+        (0..2).try_for_each(|_| session.control("FLUSH LOCAL RELAY LOGS"))?;
+        as_owner_of(&data, || {
+            let path = listed_files(&data, &index)?
+                .into_iter()
+                .nth_back(1)
+                .filter(|path| !before.contains(path))
+                .context("the relay log has no new file")?;
+            discard::save(&path, |draft| {
+                files::touch(draft)?;
+                io::copy(&mut (&transfer.file).take(length), &mut File::options().write(true).open(draft)?)?;
+                let mut all = Imported::list(&data)?;
+                all.push(Imported {
+                    path: path.clone(),
+                    inode: fs::metadata(draft)?.ino(),
+                    length,
+                    transactions,
+                    empty: fs::read(&path)?,
+                });
+                files::write(&data.join(IMPORTED), &serde_json::to_vec(&all)?)
+            })
+        })
+    };
+    hand_over().and(session.control("START REPLICA SQL_THREAD"))
+}
+
+/// The length of the log in an exported file, and the description that follows it.
+pub(super) fn read_contents(file: &File) -> Result<(u64, Contents)> {
+    let length = file.metadata()?.len();
+    let start = length.saturating_sub(MAX_CONTENTS_BYTES);
+    let mut tail = vec![0; (length - start) as usize];
+    file.read_exact_at(&mut tail, start)?;
+    let at = tail.iter().rposition(|byte| *byte == b'\n').context("it has no description")?;
+    Ok((start + at as u64, serde_json::from_slice(&tail[at..])?))
+}
+
+/// Takes imported log from a server that has stopped, because a transaction in it may be the cause. The old primary still has it.
+pub(super) fn withdraw(data: &Path) -> Result<()> {
+    as_owner_of(data, || {
+        for Imported { path, empty, .. } in Imported::list(data)? {
+            files::write(&path, &empty)?;
+            println!("withdrew the rescued log in {}", path.display());
+        }
+        files::unlink(&data.join(IMPORTED))
+    })
+}

@@ -1,0 +1,92 @@
+//! The verb `export`. Its file has the end of the log, and then a start, a length and the bytes for each segment. Numbers have eight bytes.
+
+use std::collections::BTreeMap;
+use std::io::Write;
+
+use anyhow::{Result, ensure};
+
+use super::control::{Control, State};
+use super::history::format_lsn;
+use super::side::Side;
+use super::stored::{damage_marker, find_log};
+use super::wal::Log;
+use crate::call::Outputs;
+use crate::host::files;
+use crate::rescue::{LogEnd, MAX_EXPORT_BYTES, Transfer};
+
+pub(super) fn export(side: &Side, transfer: &Transfer) -> Result<Outputs> {
+    side.require_database()?;
+    side.require_visible_server()?;
+    let control = Control::read(side)?;
+    let log = find_log(side, control.timeline, control.segment_bytes, control.page_bytes)?;
+    transfer.require_lineage(&log.history.lineage(control.system))?;
+    let is_at_rest = || anyhow::Ok(control.state == State::Recovering || side.has_stopped()?);
+    let was_at_rest = is_at_rest()?;
+    let Some(end) = write_log(&log, transfer, was_at_rest)? else { return Ok(Outputs::new()) };
+    ensure!(is_at_rest()?, "the server has started meanwhile");
+    if end.is_damaged || end.position < transfer.seen {
+        _ = files::touch(&damage_marker(side, end.position));
+    }
+    Ok(end.outputs())
+}
+
+/// A running server gives only log that it has reported as flushed. With more, its copy would seem to be ahead of it.
+pub(super) fn write_log(
+    log: &Log,
+    Transfer { file, from, seen, .. }: &Transfer,
+    is_at_rest: bool,
+) -> Result<Option<LogEnd>> {
+    let start = last_shared_page(log, *from)?;
+    let (mut file, mut end, mut size, mut is_cut) = (file, 0, 0, false);
+    let mut used = BTreeMap::new();
+    log.read_while(start, |record| {
+        is_cut = size >= MAX_EXPORT_BYTES || !is_at_rest && record.end > *seen;
+        if !is_cut {
+            end = record.end;
+            size += if end > *from { record.size() } else { 0 };
+            used.extend(record.padded_from.map(|position| (log.segment_of(position), position)));
+        }
+        Ok(!is_cut)
+    })?;
+    if end > *from {
+        file.write_all(&end.to_le_bytes())?;
+        for part in log.parts(start..end) {
+            files::sync(&log.path(part.start))?;
+            let bytes = log.bytes(
+                part.start..used.get(&log.segment_of(part.start)).map_or(part.end, |end| part.end.min(*end)),
+            )?;
+            file.write_all([part.start, bytes.len() as u64].map(u64::to_le_bytes).as_flattened())?;
+            file.write_all(&bytes)?;
+        }
+    }
+    if is_cut || !is_at_rest {
+        return Ok(None);
+    }
+    ensure!(end > 0, "its log is damaged at {}", format_lsn(start));
+    let is_damaged = log.has_record_after(end)?;
+    // A server flushes whole pages of a record that it never completes, as when its disk fills. No client was told of that record.
+    let has_all = !is_damaged
+        && *seen > end
+        && seen.is_multiple_of(log.page_bytes)
+        && log.has_page(seen - log.page_bytes)?;
+    Ok(Some(LogEnd { position: if has_all { *seen } else { end }, is_damaged }))
+}
+
+/// The last page in which a record begins that the copy has in full. `import` compares the two logs from there on.
+fn last_shared_page(log: &Log, from: u64) -> Result<u64> {
+    let (mut page, mut step) = (from - from % log.page_bytes, log.page_bytes);
+    while log.read_while(page, |_| Ok(false))?.is_none_or(|end| end > from) {
+        // A copy that stands after a switch of the log needs nothing of the segment before.
+        let has_earlier = page > 0 && log.has_segment(page - 1)?;
+        if !has_earlier && page == from && log.has_segment(from)? {
+            break;
+        }
+        ensure!(
+            has_earlier,
+            "it no longer has the log at {}, which the copy needs; give the copy a slot, or raise wal_keep_size",
+            format_lsn(from)
+        );
+        (page, step) = (page.saturating_sub(step).max(log.segment_of(page - 1)), step.saturating_mul(2));
+    }
+    Ok(page)
+}

@@ -1,0 +1,148 @@
+//! The verb `import`, and its reversal. A standby replays all log in its directory before it is promoted.
+
+use std::fs::File;
+use std::ops::Range;
+use std::os::unix::fs::FileExt;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use rustix::process::Signal;
+use serde::{Deserialize, Serialize};
+
+use super::control::State;
+use super::history::format_lsn;
+use super::launcher::Launcher;
+use super::side::{STANDBY_SIGNAL, Side};
+use super::stored::Stored;
+use super::wal::Log;
+use crate::exit::refuse;
+use crate::host::files;
+use crate::rescue::{IMPORTED, Transfer, lock_for_import};
+use crate::runtime::holds_within;
+
+const NUMBER_BYTES: u64 = 8;
+
+/// The log that has come from imports.
+#[derive(Serialize, Deserialize)]
+struct Imported {
+    timeline: u32,
+    range: Range<u64>,
+}
+
+impl Imported {
+    /// `None` if the server has got other log since.
+    fn read(side: &Side, own: &Stored) -> Result<Option<Imported>> {
+        let noted =
+            files::read(&side.file(IMPORTED))?.and_then(|text| serde_json::from_str::<Imported>(&text).ok());
+        Ok(noted
+            .filter(|noted| (noted.timeline, Some(noted.range.end)) == (own.log.history.timeline, own.end)))
+    }
+}
+
+pub(super) fn import(side: &Side, transfer: &Transfer) -> Result<()> {
+    let _lock = lock_for_import(&side.data)?;
+    let (own, config) = (Stored::read(side)?, Launcher::without_systemd(side)?.config()?);
+    transfer.require_lineage(&own.log.history.lineage(own.control.system))?;
+    if own.control.state != State::Recovering
+        || !side.file(STANDBY_SIGNAL).exists()
+        || side.file("promote").exists()
+    {
+        refuse!("the server of {side} is no standby");
+    } else if config.targets().next().is_some() {
+        refuse!("the server of {side} restores to a point in time");
+    }
+    let end = own.end.context("the log of the copy is damaged")?;
+    let start = Imported::read(side, &own)?.map_or(end, |earlier| earlier.range.start);
+    let imported =
+        Imported { timeline: own.log.history.timeline, range: start..number_at(&transfer.file, 0)? };
+    if imported.range.end > end {
+        files::write(&side.file(IMPORTED), &serde_json::to_vec(&imported)?)?;
+        extend_log(&own.log, end, &transfer.file)?;
+        if config.get("archive_mode") != Some("always") {
+            mark_archived(&own.log, end..imported.range.end)?;
+        }
+    }
+    // While it has a connection, the server neither looks at its directory nor counts the log there.
+    if let Some(receiver) = side.process(&["walreceiver"]) {
+        receiver.signal(Signal::TERM);
+        holds_within(Duration::from_secs(1), || Ok(side.process(&["walreceiver"]) != Some(receiver)))?;
+    }
+    Ok(())
+}
+
+fn number_at(exported: &File, offset: u64) -> Result<u64> {
+    let mut bytes = [0; NUMBER_BYTES as usize];
+    exported.read_exact_at(&mut bytes, offset).context("the rescued log is incomplete")?;
+    Ok(u64::from_le_bytes(bytes))
+}
+
+/// Appends to a log that ends at `end`. The server's receiver may write the same bytes meanwhile.
+pub(super) fn extend_log(log: &Log, end: u64, exported: &File) -> Result<()> {
+    let mut offset = NUMBER_BYTES;
+    ensure!(number_at(exported, offset)? <= end, "the rescued log does not continue that of the copy");
+    while offset < exported.metadata()?.len() {
+        let (start, length) = (number_at(exported, offset)?, number_at(exported, offset + NUMBER_BYTES)?);
+        ensure!(length <= log.segment_bytes - start % log.segment_bytes, "the rescued log is damaged");
+        let mut bytes = vec![0; length as usize];
+        exported.read_exact_at(&mut bytes, offset + 2 * NUMBER_BYTES)?;
+        offset += 2 * NUMBER_BYTES + length;
+        let (known, new) = bytes.split_at(end.saturating_sub(start).min(length) as usize);
+        let border = start + known.len() as u64;
+        if !known.is_empty() && log.has_segment(start)? {
+            ensure!(
+                known == log.bytes(start..border)?,
+                "the rescued log differs from that of the copy before {}",
+                format_lsn(border)
+            );
+        }
+        if !new.is_empty() {
+            write_segment(log, border, new)?;
+        }
+    }
+    Ok(())
+}
+
+/// Marks whole segments as the server's receiver does. An archive that has one already may refuse it, and then all later ones.
+fn mark_archived(log: &Log, range: Range<u64>) -> Result<()> {
+    log.parts(range).filter(|part| part.end.is_multiple_of(log.segment_bytes)).try_for_each(|part| {
+        files::touch(
+            &files::within(&log.directory.join("archive_status"), &log.path(part.start))
+                .with_extension("done"),
+        )
+    })
+}
+
+fn write_segment(log: &Log, position: u64, bytes: &[u8]) -> Result<()> {
+    let path = log.path(position);
+    let write = || {
+        // The server takes a short file for a damaged one, and may create this one at the same time.
+        if !path.exists() {
+            let draft = tempfile::Builder::new().prefix("xlogtemp.baton").tempfile_in(&log.directory)?;
+            draft.as_file().set_len(log.segment_bytes)?;
+            _ = draft.persist_noclobber(&path);
+        }
+        let file = File::options().write(true).open(&path)?;
+        file.write_all_at(bytes, position % log.segment_bytes)?;
+        file.sync_all()
+    };
+    write().with_context(|| format!("cannot write {}", path.display()))?;
+    files::sync(&log.directory)
+}
+
+/// Erases imported log from a standby that has stopped, because a record in it may be the cause. The old primary still has it.
+pub(super) fn withdraw(side: &Side) -> Result<()> {
+    if !side.file(IMPORTED).exists() || side.server()?.is_some() {
+        return Ok(());
+    }
+    let own = Stored::read(side)?;
+    if let Some(Imported { range, .. }) = Imported::read(side, &own)?
+        && own.control.state == State::Recovering
+    {
+        let kept = range.start.max(own.control.consistent_at).min(range.end);
+        for part in Vec::from_iter(own.log.parts(kept..range.end)).into_iter().rev() {
+            write_segment(&own.log, part.start, &vec![0; (part.end - part.start) as usize])?;
+        }
+        println!("withdrew the rescued log after {}", format_lsn(kept));
+    }
+    files::unlink(&side.file(IMPORTED))
+}
