@@ -18,12 +18,13 @@ def parse_arguments() -> argparse.Namespace:
     commands = parser.add_subparsers(required=True, metavar="COMMAND")
     comparison = commands.add_parser("compare", help="seconds without a write, under Baton and Patroni")
     comparison.add_argument("--systems", nargs="+", choices=SYSTEMS, default=["baton", "patroni", "patroni-fast"])
-    comparison.add_argument("--faults", nargs="+", choices=compare.FAULTS, default=[fault for fault in compare.FAULTS if fault not in ("site", "long-cut")])
+    comparison.add_argument("--faults", nargs="+", choices=compare.FAULTS, default=[fault for fault in compare.FAULTS if fault not in ("site", "long-cut", "server", "rescue")])
     comparison.add_argument("--rounds", type=positive, default=5)
     telling = commands.add_parser("stories", help="sequences of faults and repairs: does the service recover without a person?")
     telling.add_argument("stories", nargs="*", metavar="STORY", help="a name, random-SEED, or steps such as 'off east; 8; on east' (default: the whole table)")
     telling.add_argument("--systems", nargs="+", choices=SYSTEMS, default=["baton", "patroni-fast"])
     telling.add_argument("--random", type=positive, default=0, metavar="COUNT", help="play this many random stories, from --seed on")
+    telling.add_argument("--rescues", action="store_true", help="play the stories in which a server fails while its copies are behind")
     telling.add_argument("--patience", type=positive, default=90, metavar="SECONDS", help="how long the service may need after the last step (default: 90)")
     telling.add_argument("--list", action="store_true", help="print the steps of the stories, and play nothing")
     faults = commands.add_parser("faults", help="random faults: one writer, and no loss beyond the announced one")
@@ -70,6 +71,7 @@ def handle_compare(flags: argparse.Namespace) -> None:
 def handle_stories(flags: argparse.Namespace) -> None:
     layout = LAYOUTS[flags.layout]
     chosen = [*flags.stories, *(story.invent(seed, layout) for seed in range(flags.seed, flags.seed + flags.random))]
+    chosen += story.list_rescues(layout).values() if flags.rescues else []
     named = {one.name: one for one in chosen} or story.read_table(layout)
     if flags.list:
         return print(render_table([[name, one.text()] for name, one in named.items()]))

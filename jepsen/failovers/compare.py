@@ -11,7 +11,7 @@ from failovers.table import render_table
 from lab.system import holds_within
 from lab.world import World
 
-FAULTS = ["switchover", "database", "region", "site", "cut", "long-cut", "reboot", "quorum"]
+FAULTS = ["switchover", "database", "server", "rescue", "region", "site", "cut", "long-cut", "reboot", "quorum"]
 RECOVERY_TIMEOUT = 90
 LONG_CUT_S = 30
 # Longer than the lock of Patroni.
@@ -28,8 +28,13 @@ def measure(fault: str, system: str, phase: float, layout: Layout, world: World)
     """`phase`, from 0 to 1, spreads the rounds over the ten seconds of Patroni's loop."""
     pair, old = SYSTEMS[system].set_up(world, layout), layout.sides[0]
     time.sleep(1 + 10 * phase)
+    if fault == "rescue":
+        world.stall(old, pair.databases[old].port, layout.sides[1:])
+        pair.databases[old].write_bulk(16)
     began = time.monotonic()
     match fault:
+        case "server" | "rescue":
+            pair.databases[old].spoil()
         case "switchover":
             pair.switch_over()
         case "database":

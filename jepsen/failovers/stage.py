@@ -11,6 +11,8 @@ from failovers.pair import DISK_SIZE, Moment, Pair
 from lab.system import attempt, holds_within, send
 from lab.world import ADDRESS, mount_disk
 
+MAX_CRASHES = 5
+
 
 class Stage:
     """Each verb of `story.grammar` is a method."""
@@ -94,6 +96,25 @@ class Stage:
 
     def crash(self, side: str) -> None:
         self.pair.kill("database", side)
+
+    def spoil(self, side: str) -> None:
+        self.pair.databases[side].spoil()
+
+    def mend(self, side: str) -> None:
+        self.pair.databases[side].mend()
+
+    def keep_crashing(self, side: str) -> None:
+        for _ in range(MAX_CRASHES):
+            self.crash(side)
+            time.sleep(2)
+            if not holds_within(60, self.writers) or side not in self.writers():
+                break
+
+    def stall(self, side: str) -> None:
+        self.world.stall(side, self.pair.databases[side].port, self.pair.databases.keys() - {side})
+
+    def unstall(self) -> None:
+        self.world.unstall()
 
     def supervisor(self, side: str) -> None:
         self.pair.start("database", side)

@@ -121,6 +121,8 @@ def is_failure(story: Story, outcome: Outcome, is_synchronous: bool) -> bool:
     """Only a standby that was promoted by hand may need a person, and may take writes until its keeper has closed it."""
     if any(step[-1] == "promote" for step in story.steps):
         return not (outcome.writes_again and (outcome.has_recovered() or outcome.has_paged)) or outcome.two_writers_s > MAX_TWO_WRITERS_S
+    if story.name.startswith("behind-") and outcome.lost_writes:
+        return True
     if is_synchronous and (outcome.lost_writes or not outcome.writes_again):
         # After the loss of two servers, nothing proves that the third has all commits.
         return bool(outcome.lost_writes) or not outcome.has_paged or sum(len(step) - 1 for step in story.steps if step[0] in ("off", "cut")) < 2

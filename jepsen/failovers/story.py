@@ -9,9 +9,17 @@ from failovers.layout import PAIR, Layout
 
 MOMENTS = ["failing_over", "stopping", "stopped", "fenced", "moved", "rebuilding", "redundant"]
 # Only the clients' writes show these.
-NEED_CLIENTS = {"stopped", "moved", "redundant", "fail_over", "lose_primary"}
+NEED_CLIENTS = {"stopped", "moved", "redundant", "fail_over", "lose_primary", "keep_crashing"}
 SECONDS = r"\d{1,3}(\.\d+)?"
 REPAIRS = [("off", "on"), ("off", "on"), ("cut", "heal"), ("crash", "supervisor")]
+# The faults of a server whose host lives, each with its repair.
+SERVER_FAULTS = {
+    "dies": ("spoil {}", "mend {}"),
+    "crashes": ("keep_crashing {}", ""),
+    "hangs": ("signal {} STOP", "signal {} CONT"),
+    "fills": ("fill {}", "enlarge {}"),
+    "blocked": ("block {}", "unblock {}"),
+}
 
 
 class Story(NamedTuple):
@@ -33,10 +41,10 @@ def grammar(layout: Layout) -> dict[str, tuple[str, str]]:
         "until": (f"({'|'.join(moments)})( {SECONDS})?", f"it takes one of {', '.join(moments)}, and may take a number of seconds"),
         **dict.fromkeys(["off", "on", "cut", "heal", "shutdown"], (f"{region}( {region})*", f"it takes one or more of {', '.join(layout.regions())}, each once")),
         **dict.fromkeys(["kill_leader", "start_leader"], (f"{leaders}( {leaders})*", f"it takes one or more of {', '.join(layout.coordinators)}, each once")),
-        **dict.fromkeys(["on_slowly", "fail_over", "crash", "supervisor", "firewall", "block", "unblock", "fill", "enlarge"], (side, a_side)),
+        **dict.fromkeys(["on_slowly", "fail_over", "crash", "supervisor", "firewall", "block", "unblock", "fill", "enlarge", "spoil", "mend", "keep_crashing", "stall"], (side, a_side)),
         "signal": (f"{side} (STOP|CONT|TERM|INT|QUIT|KILL)", f"{a_side}, and then STOP, CONT, TERM, INT, QUIT or KILL"),
         "by_hand": (f"{side} (start|stop|restart|promote)", f"{a_side}, and then start, stop, restart or promote"),
-        **dict.fromkeys(["move", "idle", "busy", "lose_primary"], ("", "it takes no further word")),
+        **dict.fromkeys(["move", "idle", "busy", "lose_primary", "unstall"], ("", "it takes no further word")),
     }
 
 
@@ -74,6 +82,16 @@ def read_table(layout: Layout) -> dict[str, Story]:
     return {name: Story(name, parse_steps(text, layout)) for name, text in rows}
 
 
+def list_rescues(layout: Layout) -> dict[str, Story]:
+    """The copies are behind by some seconds when the primary's server fails."""
+    texts = {
+        f"behind-{seconds}-{name}": f"stall {{}}; {seconds}; {fault}; until moved 60; {repair}; unstall".replace("{}", layout.sides[0])
+        for seconds in (2, 10, 60)
+        for name, (fault, repair) in SERVER_FAULTS.items()
+    }
+    return {name: Story(name, parse_steps(text, layout)) for name, text in texts.items()}
+
+
 def invent(seed: int, layout: Layout) -> Story:
     """Two to four faults, each with its repair. Those of different regions may overlap."""
     chance, clock = random.Random(seed), 0
@@ -97,4 +115,4 @@ def find(text: str, layout: Layout) -> Story:
     """`text` is a name from the table, `random-SEED`, or steps."""
     if seed := re.fullmatch(r"random-(-?\d+)", text):
         return invent(int(seed[1]), layout)
-    return read_table(layout).get(text) or Story(" ".join(text.split()), parse_steps(text, layout))
+    return (read_table(layout) | list_rescues(layout)).get(text) or Story(" ".join(text.split()), parse_steps(text, layout))

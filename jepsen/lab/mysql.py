@@ -63,6 +63,13 @@ class MySql(Daemon):
     def promote(self) -> None:
         self.sql(f"STOP {self.word_for_replica()}; SET GLOBAL read_only = OFF")
 
+    def settings_file(self) -> Path:
+        return self.config
+
+    def write_bulk(self, megabytes: int) -> None:
+        insert = "INSERT INTO bulk (filler) WITH RECURSIVE n (i) AS (SELECT 1 UNION SELECT i + 1 FROM n WHERE i < 1000) SELECT REPEAT('x', 1040) FROM n;"
+        self.sql("USE shop; CREATE TABLE IF NOT EXISTS bulk (id SERIAL, filler TEXT);" + insert * megabytes)
+
     def word_for_replica(self) -> str:
         return "SLAVE" if self.sql("SELECT @@version").startswith("8.0.") else "REPLICA"
 

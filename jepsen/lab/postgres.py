@@ -91,6 +91,12 @@ class Postgres(Server):
         states = self.sql("SELECT sync_state FROM pg_stat_replication WHERE state = 'streaming' AND reply_time > now() - interval '11s'")
         return sum((state != "async") == is_synchronous for state in states.split())
 
+    def settings_file(self) -> Path:
+        return self.data / "postgresql.auto.conf"
+
+    def write_bulk(self, megabytes: int) -> None:
+        self.sql("CREATE TABLE IF NOT EXISTS bulk (filler text);" + "INSERT INTO bulk SELECT repeat('x', 1000) FROM generate_series(1, 1000);" * megabytes)
+
     def use_disk(self) -> None:
         """It notices only when it needs a new file for its log."""
         for _ in range(8):

@@ -16,6 +16,7 @@ from lab.world import ADDRESS, ROOT, inside
 Store = Callable[[str], object]
 # The time that a client waits for a connection or an answer.
 CLIENT_TIMEOUT_S = 2
+BAD_SETTING = "no_such_setting = 1\n"
 
 
 class Refusal(Failure):
@@ -72,6 +73,22 @@ class Server(ABC):
     def use_disk(self) -> None:
         """Makes the server notice a full disk."""
         return None
+
+    def settings_file(self) -> Path:
+        raise Failure("the lab cannot change the settings of this server")
+
+    def spoil(self) -> None:
+        """Crashes the server, and keeps it from starting until `mend`."""
+        with open(self.settings_file(), "a") as file:
+            file.write(BAD_SETTING)
+        self.kill()
+
+    def mend(self) -> None:
+        self.settings_file().write_text(self.settings_file().read_text().replace(BAD_SETTING, ""))
+
+    def write_bulk(self, megabytes: int) -> None:
+        """Adds that much log, with 1,000 rows of the table `bulk` in each megabyte and in each transaction."""
+        raise Failure("the lab cannot fill the log of this server")
 
     def side(self, **values: object) -> Json:
         return {"region": self.region, "agent": f"{self.region}-1", "host": self.host, "with": {key: str(value) for key, value in values.items()}}

@@ -5,7 +5,7 @@ import os
 import signal
 import subprocess
 import uuid
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -151,6 +151,15 @@ class World:
 
     def unblock(self, region: str) -> None:
         run(*inside(region), "nft", "delete table ip blocked", check=False)
+
+    def stall(self, region: str, port: int, copies: Iterable[str]) -> None:
+        """The router drops the packets between a port and these regions, until `unstall`."""
+        others = f"{{ {', '.join(ADDRESS[copy] for copy in copies)} }}"
+        rules = f"iifname {region} tcp sport {port} ip daddr {others} drop; oifname {region} tcp dport {port} ip saddr {others} drop"
+        run("nft", f"table ip stalled {{ chain links {{ type filter hook forward priority 0; {rules}; }}; }}")
+
+    def unstall(self) -> None:
+        run("nft", "delete table ip stalled", check=False)
 
     def reload_firewall(self, region: str) -> None:
         run(*inside(region), "nft", "flush ruleset")

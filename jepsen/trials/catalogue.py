@@ -22,13 +22,14 @@ from trials import (
     readiness,
     rebuilds,
     redis,
+    rescue,
     sides,
     traffic,
     upgrade,
 )
 from trials.trial import Trial
 
-MODULES = [managed, postgres, rebuilds, sides, redis, mysql, upgrade, traffic, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, keepers, mysql_example, patroni, copies, losses, readiness, faults, predictions]
+MODULES = [managed, postgres, rebuilds, sides, redis, mysql, rescue, upgrade, traffic, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, keepers, mysql_example, patroni, copies, losses, readiness, faults, predictions]
 TRIALS: dict[str, Trial] = {name: trial for module in MODULES for name, trial in module.group.trials.items()}
 
 

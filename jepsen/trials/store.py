@@ -66,7 +66,7 @@ class Store(Generic[S]):
         """The client goes on writing to the primary."""
         errors = len(self.client.errors)
         done = attempt(*self.cluster.command, "service", "move", "shop", "--to", self.standby.region, "--wait")
-        assert done.returncode and cause in done.stdout + done.stderr + str(self.cluster.show(next(iter(self.cluster.runs())))), done
+        assert done.returncode and cause in done.stdout + done.stderr, done
         self.client.await_writes()
         assert len(self.client.errors) == errors, self.client.errors[errors:]
 
