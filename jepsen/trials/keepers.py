@@ -201,6 +201,16 @@ def a_mistyped_port_does_not_count_as_a_dead_server(pair: Pair) -> None:
     pair.await_master("west")
 
 
+def the_flags_of_a_second_service_do_not_drop_the_first(pair: Pair) -> None:
+    pair.forget_rules("east")
+    pair.world.spawn("second", "east", *("shop=5432" if word.startswith("cache=") else word for word in pair.world.commands["keeper", "east"]))
+    wait_for("the rules of the first", lambda: not on_host("east", "check", "cache"))
+    pair.await_master("west")
+    pair.world.kill("second", "east")
+    pair.world.spawn("keeper", "east")
+    pair.await_master("west")
+
+
 def an_earlier_port_is_shown_until_it_is_forgotten(pair: Pair) -> None:
     wait_for("the earlier port", lambda: f"east still protects {ADDRESS['east']}:6380" in str(pair.lease()))
     pair.world.kill("keeper", "east")
@@ -331,6 +341,7 @@ CHAPTERS: list[Callable[[Pair], None]] = [
     a_mistyped_port_opens_nothing,
     an_old_master_stays_closed_after_a_boot_until_it_follows,
     a_mistyped_port_does_not_count_as_a_dead_server,
+    the_flags_of_a_second_service_do_not_drop_the_first,
     an_earlier_port_is_shown_until_it_is_forgotten,
     a_keeper_journals_on_a_full_disk_or_says_that_it_cannot,
     the_other_keeper_renews_without_coordinators,

@@ -114,8 +114,9 @@ impl Shared {
 ///
 /// # Errors
 /// If it cannot start, for example without the right to change nftables.
-pub async fn run(config: Config, shutdown: BoxFuture<'_, ()>) -> anyhow::Result<()> {
+pub async fn run(mut config: Config, shutdown: BoxFuture<'_, ()>) -> anyhow::Result<()> {
     let home = DataDir::open(&config.data_dir, "keeper")?;
+    config.protected.extend(journal::unnamed_services(home.path(), &config)?);
     let credentials =
         config.certs.as_ref().map(|folder| Credentials::open(Folder::at(folder))).transpose()?;
     let name = credentials.as_ref().and_then(Credentials::own).map(|own| own.name.to_string());

@@ -1,6 +1,6 @@
 //! A keeper's durable record of one service, and the local commands that use it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{File, Permissions};
 use std::io::Write;
 use std::net::SocketAddr;
@@ -18,8 +18,9 @@ use baton_storage::file::{named, sync_folder, write_durably};
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use serde::{Deserialize, Serialize};
 
-use super::explain_kernel_error;
+use super::listeners::covers;
 use super::table::Table;
+use super::{Config, explain_kernel_error};
 
 /// How long a keeper may take to find a request to open a side.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
@@ -115,6 +116,47 @@ impl Files {
             format!("no keeper of {service} is enrolled: {} has no permit; `baton service show {service}` says why", self.journal.display())
         })
     }
+}
+
+/// The ports of the services that have a lease here, and that the flags leave out. Without renewals, their primaries would close.
+pub(super) fn unnamed_services(
+    data_dir: &Path,
+    config: &Config,
+) -> anyhow::Result<BTreeMap<String, Vec<SocketAddr>>> {
+    let mut all = BTreeMap::new();
+    for entry in fs::read_dir(data_dir)? {
+        let name = entry?.file_name().to_string_lossy().into_owned();
+        let Some(service) =
+            name.strip_suffix(".lease").filter(|service| !config.protected.contains_key(*service))
+        else {
+            continue;
+        };
+        let files = Files::of(data_dir, service);
+        let has_lease = |journal: &Journal| {
+            journal.region == config.region
+                && journal.permit.as_ref().is_some_and(|permit| permit.grant != Grant::Released)
+        };
+        let Some(mut journal) = super::log_failure(service, files.read()).filter(has_lease) else { continue };
+        // A port that the flags give to another service has left this one.
+        let taken = Vec::from_iter(config.protected.values().chain(config.forgotten.get(service)).flatten());
+        let is_taken = |own: &SocketAddr| taken.iter().any(|port| covers(port, own) || covers(own, port));
+        if journal.protected.iter().any(is_taken) {
+            journal.protected.retain(|port| !is_taken(port));
+            journal.served.retain(|port| !is_taken(port));
+            files.write(&journal)?;
+        }
+        let ports =
+            if journal.served.is_empty() { Vec::from_iter(journal.protected) } else { journal.served };
+        if !ports.is_empty() {
+            tracing::warn!(
+                service,
+                ?ports,
+                "goes on protecting a service that --protect leaves out; --forget ends that"
+            );
+            all.insert(service.to_owned(), ports);
+        }
+    }
+    Ok(all)
 }
 
 /// Keeps the blocks that the file has.

@@ -149,7 +149,14 @@ async fn ask(shared: Arc<Shared>, link: Arc<Link>, request: Arc<Request>) {
     let response = match answer {
         Ok(response) => response.into_inner(),
         Err(_) if had_failed => return,
-        Err(error) => return tracing::warn!(address = link.address, error, "cannot ask for renewals there"),
+        Err(error) => {
+            let advice = if shared.credentials.is_none() {
+                "; if the cluster has certificates, start this keeper with --invite from `baton agent invite`"
+            } else {
+                ""
+            };
+            return tracing::warn!(address = link.address, error, "cannot ask for renewals there{advice}");
+        }
     };
     if !response.servers.is_empty() {
         shared.members.send_replace(response.servers);
