@@ -365,7 +365,11 @@ impl Setting {
     ];
 
     pub(crate) fn sides(self) -> usize {
-        if matches!(self, Setting::Three | Setting::SynchronousThree) { 3 } else { 2 }
+        if matches!(self, Setting::Three | Setting::SynchronousThree | Setting::ThreeWithRescue) {
+            3
+        } else {
+            2
+        }
     }
 
     pub(crate) fn has_canary(self) -> bool {

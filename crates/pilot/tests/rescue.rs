@@ -7,6 +7,7 @@ use baton_plan::since;
 
 use crate::faults::Fault::{self, *};
 use crate::laws::Harm;
+use crate::sample::scaled;
 use crate::search::search_from;
 use crate::server::Commit;
 use crate::world::{Setting, World, side_in};
@@ -87,7 +88,7 @@ fn behind(version: u32, setting: Setting, lag_ms: u64, faults: &[Fault]) -> Worl
 const STORIES: [(Setting, Fault); 6] = [
     (Setting::Database, Break(0)),
     (Setting::Guarded, Break(0)),
-    (Setting::Three, Break(0)),
+    (Setting::ThreeWithRescue, Break(0)),
     (Setting::Database, CrashAndStick(0)),
     (Setting::WithCanary, Hang(0)),
     (Setting::WithCanary, Block(0)),
@@ -114,8 +115,9 @@ fn a_failover_loses_no_write_that_a_living_host_has() {
 
 #[test]
 fn a_rescue_keeps_all_laws_whatever_interrupts_it() {
+    let likeliest = [PowerOff(0), PowerOff(1), KillAgent(0), KillAgent(1), NewLeader, Supervisor(0)];
     for ((setting, fault), lag_ms) in STORIES.into_iter().zip([60_000, 10_000].into_iter().cycle()) {
-        search_from(behind(since::RESCUE, setting, lag_ms, &[fault]));
+        search_from(behind(since::RESCUE, setting, lag_ms, &[fault]), scaled(Some(likeliest.into()), None));
     }
 }
 
@@ -143,7 +145,7 @@ fn a_damaged_log_is_used_as_far_as_it_is_valid_and_the_rest_is_announced() {
 
 #[test]
 fn a_log_that_crashes_a_copy_goes_to_no_other() {
-    for setting in [Setting::Database, Setting::Three] {
+    for setting in [Setting::Database, Setting::ThreeWithRescue] {
         let mut world = behind(since::RESCUE, setting, 10_000, &[Break(0), PoisonLog]);
         world.wait(40_000);
         assert!(world.others(0).any(|side| world.commits(side)));

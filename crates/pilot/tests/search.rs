@@ -31,6 +31,8 @@ struct Counterexample {
 struct Search {
     /// How many faults a story gets.
     faults: usize,
+    /// Without them, any fault can strike.
+    chosen: Option<Vec<Fault>>,
     /// Each with the number of faults that were left.
     seen: HashSet<(u64, usize)>,
     recovered: HashSet<u64>,
@@ -88,7 +90,7 @@ impl Search {
                 let number = all.iter().position(|fault| fault == first).expect("a fault");
                 second_faults(all, number + 2 * world.setting as usize, SAMPLE_STEPS[world.hosts.len() - 2])
             }
-            _ => all,
+            _ => self.chosen.clone().unwrap_or(all),
         }
     }
 
@@ -143,8 +145,10 @@ fn search(setting: Setting) {
 }
 
 /// Strikes one more fault in each state that follows.
-pub(crate) fn search_from(world: World) {
-    require_all_laws(world.setting, &Search::run(world, 1).found);
+pub(crate) fn search_from(world: World, chosen: Option<Vec<Fault>>) {
+    let (setting, mut search) = (world.setting, Search { faults: 1, chosen, ..Search::default() });
+    search.explore(world, 1);
+    require_all_laws(setting, &search.found);
 }
 
 #[test]
@@ -216,7 +220,7 @@ fn long_random_stories_keep_all_laws() {
 
 #[test]
 fn a_database_that_is_in_trouble_already_keeps_all_laws() {
-    troubled(&ROWS).into_iter().for_each(search_from);
+    troubled(&ROWS).into_iter().for_each(|world| search_from(world, None));
 }
 
 /// Some rows are needed only after these first faults.

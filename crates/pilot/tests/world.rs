@@ -50,6 +50,8 @@ pub(crate) enum Setting {
     Guarded,
     /// `status` reports the same position, whatever clients write.
     FixedPosition,
+    /// `Three` has no rescue, because that would hide the choice of a copy with less data.
+    ThreeWithRescue,
 }
 
 #[derive(Clone)]
@@ -171,7 +173,9 @@ impl World {
         let verbs = &format!(
             "{verbs}{}{}",
             if self.state.rules().records_findings() { ", examine: [examine]" } else { "" },
-            if self.state.rules().rescues_logs() && self.setting != Setting::WithApplication {
+            if self.state.rules().rescues_logs()
+                && !matches!(self.setting, Setting::WithApplication | Setting::Three)
+            {
                 ", export: [export], import: [import]"
             } else {
                 ""

@@ -106,8 +106,9 @@ impl ManagedState {
         };
         if let Some(end) = result.end.filter(|_| self.writer.as_ref() == Some(from) && source.fork.is_none())
         {
-            let is_short = end < transfer.seen || result.is_damaged || history.rescuable != Rescuable::All;
-            history.rescue.gap = is_short.then_some(end);
+            let is_short = result.is_damaged || history.rescuable != Rescuable::All;
+            // An end before a known position is no news about the writer, and the known positions bound the loss.
+            history.rescue.gap = (is_short && end >= transfer.seen).then_some(end);
             history.cut =
                 history.cut.or((end < transfer.seen && source.position() == Some(end)).then_some(end));
             if end >= transfer.seen && Some(end) >= history.newest() {
