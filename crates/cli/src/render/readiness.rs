@@ -31,7 +31,8 @@ impl Data for ReadinessList {
         for one in &self.services {
             let [plan, region, ready, takes, losses, obstacle] = row(&one.recovery);
             let plan = if one.recovery.plan.is_empty() { Cell::from(NOTHING) } else { plan };
-            let losses = one.server_loss_ms.map_or(losses, |ms| {
+            let is_less = |ms: &u64| one.recovery.loss.iter().any(|of_host| of_host.ms > Some(*ms));
+            let losses = one.server_loss_ms.filter(is_less).map_or(losses, |ms| {
                 Cell::from(&format!(
                     "{} with the host, {} with only the server",
                     all_losses(&one.recovery),
