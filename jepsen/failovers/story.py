@@ -14,11 +14,12 @@ SECONDS = r"\d{1,3}(\.\d+)?"
 REPAIRS = [("off", "on"), ("off", "on"), ("cut", "heal"), ("crash", "supervisor")]
 # The faults of a server whose host lives, each with its repair.
 SERVER_FAULTS = {
-    "dies": ("spoil {}", "mend {}"),
-    "crashes": ("keep_crashing {}", ""),
-    "hangs": ("signal {} STOP", "signal {} CONT"),
-    "fills": ("fill {}", "enlarge {}"),
-    "blocked": ("block {}", "unblock {}"),
+    "dies": "spoil {}; until moved 60; mend {}",
+    # A restart may win against the rescue, and loses nothing either.
+    "crashes": "keep_crashing {}",
+    "hangs": "signal {} STOP; until moved 60; signal {} CONT",
+    "fills": "fill {}; until moved 60; enlarge {}",
+    "blocked": "block {}; until moved 60; unblock {}",
 }
 
 
@@ -85,9 +86,9 @@ def read_table(layout: Layout) -> dict[str, Story]:
 def list_rescues(layout: Layout) -> dict[str, Story]:
     """The copies are behind by some seconds when the primary's server fails."""
     texts = {
-        f"behind-{seconds}-{name}": f"stall {{}}; {seconds}; {fault}; until moved 60; {repair}; unstall".replace("{}", layout.sides[0])
+        f"behind-{seconds}-{name}": f"stall {{}}; {seconds}; {steps}; unstall".replace("{}", layout.sides[0])
         for seconds in (2, 10, 60)
-        for name, (fault, repair) in SERVER_FAULTS.items()
+        for name, steps in SERVER_FAULTS.items()
     }
     return {name: Story(name, parse_steps(text, layout)) for name, text in texts.items()}
 
