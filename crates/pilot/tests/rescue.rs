@@ -177,3 +177,15 @@ fn a_primary_whose_log_was_cut_stays_closed_although_its_start_passes_the_old_po
     };
     assert_eq!([since::RESCUE - 1, since::RESCUE].map(serves), [true, false]);
 }
+
+#[test]
+fn a_crash_just_after_the_promotion_of_a_restarted_primary_loses_nothing() {
+    let mut world = behind(since::RESCUE, Setting::Guarded, 2000, &[Crash(0)]);
+    let is_promoted = (0..100).any(|_| {
+        world.tick();
+        world.accepts(0)
+    });
+    assert!(is_promoted && world.strike(Crash(0)));
+    world.wait(30_000);
+    assert_eq!((world.commits(0), world.ledger.lost_ms), (true, 0));
+}
