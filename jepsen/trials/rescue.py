@@ -135,6 +135,21 @@ def cut_transaction_and_lost_host(store: Store[MySql]) -> None:
 
 
 @group.trial(Postgres, needs=(*postgres.NEEDS,))
+def new_leader(store: Store[Postgres]) -> None:
+    """The next leader begins its transfer before the agents have found it."""
+    manage(store)
+    fall_behind(store)
+    store.east.write_bulk(40)
+    store.client.await_writes()
+    role, region = store.cluster.members[store.cluster.leader()]
+    store.east.spoil()
+    wait_for("the first of two transfers", lambda: "rescues a log" in (ROOT / f"{role}-{region}.log").read_text(), interval_s=0.005)
+    store.world.kill(role, region)
+    outage = await_failover(store)
+    assert outage["announced_loss_ms"] == 0 and outage["rescued_bytes"] and not store.client.lost(store.west), outage
+
+
+@group.trial(Postgres, needs=(*postgres.NEEDS,))
 def fatal_record(store: Store[Postgres]) -> None:
     """A standby stops at a tablespace whose directory it lacks."""
     manage(store)

@@ -32,7 +32,14 @@ struct Party<'a> {
     file: u64,
 }
 
-/// `None` if the transfer is no longer wanted, or its result is not recorded.
+/// Why a transfer has not succeeded.
+enum Interruption {
+    /// An agent may be restarting, or may not have found a new leader yet. That is no result, so the transfer stays due.
+    Silence,
+    Failure(String),
+}
+
+/// `None` if the transfer is no longer wanted, or has no recorded result.
 pub(super) async fn carry_out(term: &LeaderTerm, service: &str, transfer: Transfer) -> Option<()> {
     let [source, target] = parties(term, service, &transfer)?;
     let is_wanted = || {
@@ -43,7 +50,7 @@ pub(super) async fn carry_out(term: &LeaderTerm, service: &str, transfer: Transf
     let mut result = TransferResult::default();
     let stage = async {
         result = TransferResult::parse(&source.run().await?)
-            .map_err(|why| format!("`export` has failed: {why}"))?;
+            .map_err(|why| Interruption::Failure(format!("`export` has failed: {why}")))?;
         result.bytes = copy(&source, &target).await?;
         Ok(())
     };
@@ -54,7 +61,11 @@ pub(super) async fn carry_out(term: &LeaderTerm, service: &str, transfer: Transf
     if result.bytes > 0 {
         done = target.run().await.map(drop);
     }
-    result.failure = done.err();
+    result.failure = match done {
+        Ok(()) => None,
+        Err(Interruption::Failure(why)) => Some(why),
+        Err(Interruption::Silence) => return None,
+    };
     tracing::info!(service, ?transfer, ?result, "rescues a log");
     term.proposer
         .propose(Command::RecordRescue { service: service.to_owned(), transfer: transfer.into(), result })
@@ -80,7 +91,7 @@ fn parties<'a>(term: &'a LeaderTerm, name: &str, transfer: &Transfer) -> Option<
 }
 
 /// Returns the size of the file.
-async fn copy(source: &Party<'_>, target: &Party<'_>) -> Result<u64, String> {
+async fn copy(source: &Party<'_>, target: &Party<'_>) -> Result<u64, Interruption> {
     let read = |offset: u64, most: u32| source.request(LogRequest { offset, most, ..LogRequest::default() });
     let (mut offset, mut most) = (0, MIN_PIECE_BYTES);
     let mut data = read(offset, most).await?;
@@ -98,14 +109,14 @@ async fn copy(source: &Party<'_>, target: &Party<'_>) -> Result<u64, String> {
 }
 
 impl Party<'_> {
-    async fn run(&self) -> Result<BTreeMap<String, String>, String> {
+    async fn run(&self) -> Result<BTreeMap<String, String>, Interruption> {
         let answer = self
             .term
             .questions
             .query(Lane::Run, &self.agent, &self.query)
             .await
-            .map_err(|_| self.silence())?;
-        outputs(answer).map_err(|why| format!("`{}` has failed: {why}", self.verb))
+            .map_err(|_| Interruption::Silence)?;
+        outputs(answer).map_err(|why| Interruption::Failure(format!("`{}` has failed: {why}", self.verb)))
     }
 
     fn send(&self, request: LogRequest) -> OpenQuestion<'_> {
@@ -115,20 +126,16 @@ impl Party<'_> {
         self.term.questions.ask(&BTreeSet::from([self.agent.clone()]), message)
     }
 
-    async fn request(&self, request: LogRequest) -> Result<Vec<u8>, String> {
+    async fn request(&self, request: LogRequest) -> Result<Vec<u8>, Interruption> {
         let mut open = self.send(request);
         match timeout(PIECE_TIMEOUT, open.answers.recv()).await {
             Ok(Some((sender, from_agent::Message::LogPiece(piece)))) if sender == self.agent => {
                 piece.failure.map_or(Ok(piece.data), |why| {
-                    Err(format!("{sender} cannot use its file with the log: {why}"))
+                    Err(Interruption::Failure(format!("{sender} cannot use its file with the log: {why}")))
                 })
             }
-            _ => Err(self.silence()),
+            _ => Err(Interruption::Silence),
         }
-    }
-
-    fn silence(&self) -> String {
-        format!("{} has not answered", self.agent)
     }
 }
 
