@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::log::Stamp;
 use crate::managed::state::ManagedState;
-use crate::managed::status::{Rescuable, Role, Status, output, wrong_output};
+use crate::managed::status::{Rescuable, Role, Status, flag, output, wrong_output};
 
 /// A part of the writer's log that a copy should get now.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -38,6 +38,8 @@ pub struct TransferResult {
     pub bytes: u64,
     /// Why the transfer has failed.
     pub failure: Option<String>,
+    /// `import` was called, and its agent has not answered. The transfer stays due.
+    pub is_unanswered: bool,
 }
 
 impl TransferResult {
@@ -49,7 +51,7 @@ impl TransferResult {
         let end = output(outputs, "position").map(str::parse).transpose();
         Ok(TransferResult {
             end: end.map_err(|_| wrong_output(outputs, "position", "a whole number"))?,
-            is_damaged: output(outputs, "damaged").is_some_and(|text| text != "false"),
+            is_damaged: flag(outputs, "damaged"),
             ..TransferResult::default()
         })
     }
@@ -115,10 +117,10 @@ impl ManagedState {
                 history.note_writer(end, *asked, now);
             }
         }
-        history.rescue.last = Some((transfer.clone(), result.clone()));
+        history.rescue.last = (!result.is_unanswered).then(|| (transfer.clone(), result.clone()));
         if result.bytes > 0 {
             let sum = history.rescue.imported.entry(to.clone()).or_default();
-            *sum = sum.saturating_add(if result.failure.is_none() { result.bytes } else { 0 });
+            *sum = sum.saturating_add(if result.failure.is_none() && !result.is_unanswered { result.bytes } else { 0 });
             self.note_change(to, now.time_ms);
         }
     }

@@ -106,6 +106,12 @@ fn warning(outputs: &Outputs) -> Option<Box<str>> {
     output(outputs, "warning").map(|text| String::from_iter(text.chars().take(MAX_WARNING_CHARS)).into())
 }
 
+pub(super) fn flag(outputs: &Outputs, name: &str) -> bool {
+output(outputs, name).is_some_and(|text| {
+            !["false", "no", "none", "null", "0"].contains(&text.to_lowercase().as_str())
+        })
+}
+
 pub(super) fn wrong_output(outputs: &Outputs, name: &str, wanted: &str) -> String {
     match output(outputs, name) {
         None => format!("it has no output `{name}`; it must write `{name}=…` to the file $BATON_OUTPUT"),
@@ -189,9 +195,7 @@ impl Status {
             let lineage = get("lineage").filter(|text| text.len() <= MAX_LINEAGE_BYTES);
             status.lineage = Some(lineage.ok_or_else(|| wrong("lineage", "shorter"))?.to_owned());
         }
-        status.follows = get("follows").is_some_and(|text| {
-            !["false", "no", "none", "null", "0"].contains(&text.to_lowercase().as_str())
-        });
+        status.follows = flag(outputs, "follows");
         if let Some(word) = get("commits") {
             let known = [Commits::Synchronous, Commits::Blocked, Commits::Alone]
                 .into_iter()

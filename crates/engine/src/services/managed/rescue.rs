@@ -9,7 +9,7 @@ use crate::managed::{
 
 /// The lease of an agent outlasts its host. Without its keeper, only an answer this recent shows that the host lives.
 const ALIVE_MS: u64 = 2500;
-/// The pause before a transfer is repeated, while no promotion waits for it.
+/// The pause before a transfer is repeated, while no promotion waits for it. The log of a writer that runs may have grown.
 const RETRY_MS: u64 = 2000;
 
 impl ManagedService<'_> {
