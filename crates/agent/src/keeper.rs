@@ -4,6 +4,7 @@
 //! | question | file |
 //! |---|---|
 //! | In which order do the kernel and the journal change? | `side` |
+//! | Which sides of the cluster does it take as its own? | `learning` |
 //! | Which packets are stopped? | `table` |
 //! | What survives a boot? What do `keeper check` and `keeper open` do? | `journal` |
 //! | Whom does it ask, and whom does it answer? | `sources`, `peer` |
@@ -13,6 +14,7 @@
 mod host;
 pub(crate) mod journal;
 mod lapses;
+mod learning;
 mod listeners;
 mod observe;
 mod peer;
@@ -28,6 +30,7 @@ use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, anyhow};
+use baton_api::LeasedSides;
 use baton_identity::credentials::Credentials;
 use baton_identity::folder::Folder;
 use baton_identity::renewal::keep_renewed;
@@ -38,7 +41,7 @@ use tokio::net::TcpListener;
 use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
 
-pub use self::journal::{check, open};
+pub use self::journal::{Protection, check, list, open};
 use self::listeners::find_unserved;
 use self::side::Side;
 use self::sources::{Renewal, Sources};
@@ -68,6 +71,8 @@ pub struct Config {
     pub protected: BTreeMap<String, Vec<SocketAddr>>,
     /// Ports that it has protected earlier, and shall protect no longer.
     pub forgotten: BTreeMap<String, Vec<SocketAddr>>,
+    /// Whether it also protects the sides that the cluster has on its host.
+    pub learns: bool,
     /// The addresses of coordinators.
     pub servers: Vec<String>,
     /// Where it serves metrics.
@@ -87,6 +92,7 @@ impl Config {
             data_dir,
             protected,
             forgotten,
+            learns: false,
             servers,
             observe: None,
             certs: None,
@@ -100,6 +106,8 @@ struct Shared {
     credentials: Option<Credentials>,
     /// The addresses of the coordinators, as one of them has last named them.
     members: watch::Sender<Vec<String>>,
+    /// The sides in its region, as the leader has last named them.
+    leased: watch::Sender<Option<LeasedSides>>,
     /// Makes the keeper ask before its interval is over.
     news: Notify,
 }
@@ -114,22 +122,23 @@ impl Shared {
 ///
 /// # Errors
 /// If it cannot start, for example without the right to change nftables.
-pub async fn run(mut config: Config, shutdown: BoxFuture<'_, ()>) -> anyhow::Result<()> {
+pub async fn run(config: Config, shutdown: BoxFuture<'_, ()>) -> anyhow::Result<()> {
     let home = DataDir::open(&config.data_dir, "keeper")?;
-    config.protected.extend(journal::unnamed_services(home.path(), &config)?);
+    let unnamed = journal::unnamed_services(home.path(), &config)?;
     let credentials =
         config.certs.as_ref().map(|folder| Credentials::open(Folder::at(folder))).transpose()?;
     let name = credentials.as_ref().and_then(Credentials::own).map(|own| own.name.to_string());
     let address = config.advertise.clone().unwrap_or_else(|| config.listen.to_string());
     let id = KeeperId::new(config.region.clone(), String::new(), name.unwrap_or_default(), address);
     let mut sides = BTreeMap::new();
-    for service in config.protected.keys() {
-        sides.insert(service.clone(), Side::start(id.clone(), home.path(), service, &config)?);
+    for (service, ports) in config.protected.iter().chain(&unnamed) {
+        sides.insert(service.clone(), Side::start(id.clone(), service, ports.clone(), &config)?);
     }
     let shared = Arc::new(Shared {
         sides: Mutex::new(sides),
         credentials,
         members: watch::Sender::default(),
+        leased: watch::Sender::default(),
         news: Notify::new(),
     });
     let listener = TcpListener::bind(config.listen)
@@ -149,11 +158,21 @@ pub async fn run(mut config: Config, shutdown: BoxFuture<'_, ()>) -> anyhow::Res
         served = peer::serve(Arc::clone(&shared), listener) => served.context("cannot answer the other keepers"),
         () = renew(&shared, &config) => Ok(()),
         () = repair(&shared) => Ok(()),
+        () = learning::follow(&shared, &id, &config) => Ok(()),
         () = async { shutdown.await; hand_over(&shared).await } => Ok(()),
     }
 }
 
-/// Removes the rules that a stopped keeper has left, together with a cluster for experiments.
+/// Checks that a keeper could work on this host.
+///
+/// # Errors
+/// What the kernel or the user lacks.
+pub fn check_kernel() -> anyhow::Result<()> {
+    let ports = vec![SocketAddr::from((std::net::Ipv6Addr::UNSPECIFIED, 1))];
+    table::Table::open("", "", ports).and_then(|mut table| table.probe_kernel()).map_err(explain_kernel_error)
+}
+
+/// Removes the rules that a stopped keeper has left.
 ///
 /// # Errors
 /// If there are none, or without the right to change nftables.
@@ -179,16 +198,18 @@ async fn hand_over(shared: &Shared) {
 }
 
 async fn renew(shared: &Arc<Shared>, config: &Config) {
-    let mut sources = Sources::new(Arc::clone(shared), config.servers.clone());
-    let protected = BTreeSet::from_iter(shared.sides().values().flat_map(Side::protected).copied());
+    let mut sources = Sources::new(Arc::clone(shared), config);
     let mut unserved = BTreeSet::new();
     loop {
+        let protected = BTreeSet::from_iter(shared.sides().values().flat_map(Side::protected).copied());
         match find_unserved(protected.clone()).await {
             Ok(found) => unserved = found,
             Err(error) => tracing::warn!(%error, "cannot tell whether the servers listen"),
         }
         let mut renewals = BTreeMap::new();
         for (service, side) in shared.sides().iter_mut() {
+            // A port that was learnt meanwhile has not been looked at.
+            unserved.extend(side.protected().iter().filter(|port| !protected.contains(port)));
             log_failure(service, side.update_journal(&unserved));
             log_failure(service, side.follow_request());
             let timer = log_failure(service, side.start_timer());
@@ -197,8 +218,8 @@ async fn renew(shared: &Arc<Shared>, config: &Config) {
             renewals.insert(service.clone(), Renewal { report, timer, peers, answers, misses_leader });
         }
         // Each request renews all services, whichever has the news.
-        let rest =
-            (MIN_RENEW_INTERVAL * u32::try_from(renewals.len()).unwrap_or(u32::MAX)).min(RENEW_INTERVAL / 4);
+        let rest = (MIN_RENEW_INTERVAL * u32::try_from(renewals.len().max(1)).unwrap_or(u32::MAX))
+            .min(RENEW_INTERVAL / 4);
         sources.ask(renewals);
         sleep(rest).await;
         let _ = timeout(RENEW_INTERVAL - rest, shared.news.notified()).await;

@@ -6,6 +6,7 @@ mod automations;
 mod compatibility;
 mod corrections;
 mod drills;
+mod hosts;
 mod logins;
 mod loss;
 mod members;

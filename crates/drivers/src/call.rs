@@ -29,6 +29,11 @@ fn variable_of(name: &str) -> String {
 pub(crate) struct Values(pub(crate) BTreeMap<String, String>);
 
 impl Values {
+    /// Values for a server that belongs to no service. `password` has the name of its variable first.
+    pub(crate) fn of(values: &[(&str, &str)], password: (&str, &str)) -> Values {
+        Values([(password.0.to_owned(), password.1.to_owned())].into()).with_defaults(values)
+    }
+
     /// A missing variable is empty.
     pub(crate) fn variable(&self, name: &str) -> &str {
         self.0.get(name).map_or("", String::as_str)
@@ -51,6 +56,10 @@ impl Values {
 
     pub(crate) fn has(&self, flag: &str) -> bool {
         self.get(flag) == "true"
+    }
+
+    pub(crate) fn service(&self) -> &str {
+        self.variable("BATON_SERVICE")
     }
 
     pub(crate) fn is_planned(&self) -> bool {

@@ -60,6 +60,16 @@ pub(crate) fn of_differences(
     }))
 }
 
+pub(crate) fn of_rival(program: &str, remedy: &str) -> Finding {
+    Finding::new(
+        FindingKind::Risk,
+        finding::RIVAL,
+        &format!(
+            "{program} manages this server too, and the two would undo each other's work; {remedy}, as in the manual's takeover.md"
+        ),
+    )
+}
+
 pub(crate) fn of_unit(unit: &Unit) -> Option<Finding> {
     let text =
         format!("the user {} may not start and stop {}; run the agent as root", owner::account().0, unit.0);
@@ -85,11 +95,11 @@ pub(crate) fn of_listeners(values: &Values, listeners: &[Listener<'_>]) -> Vec<F
             && !protected.contains(port)
     };
     let describe = |Listener { setting, port, .. }: &Listener<'_>| {
-        let service = values.variable("BATON_SERVICE");
+        let service = values.service();
         let text = format!(
             "its {setting} {port} would take writes after a failover; add `--protect {service}={port}` to the flags of its keeper, or turn that port off"
         );
-        Finding::new(FindingKind::Risk, "ports", &text).about(vec![(*port).to_owned()])
+        Finding::new(FindingKind::Risk, finding::PORTS, &text).about(vec![(*port).to_owned()])
     };
     // A side without a keeper has a problem of its own.
     listeners.iter().filter(|_| !protected.is_empty()).filter(is_open).map(describe).collect()

@@ -1,5 +1,6 @@
 //! The host of a server.
 
+pub mod boot_guard;
 pub(crate) mod daemon;
 pub(crate) mod discard;
 pub(crate) mod files;

@@ -14,11 +14,13 @@
 //! | How does a server without timelines name its history? | `lineage` |
 //! | What do `export` and `import` get and give? | `rescue` |
 //! | How does an agent send the canary of a driver? | `canary` |
+//! | Which servers does `baton discover` find? | `discovery` |
 //! | What does each driver do? | `postgres`, `redis`, `mysql`, `haproxy` |
 
 mod call;
 pub mod canary;
 mod client;
+pub mod discovery;
 mod exit;
 mod failure;
 mod fields;
@@ -36,9 +38,12 @@ mod runtime;
 
 use std::process::ExitCode;
 
+pub use self::host::boot_guard;
+
 /// Carries out one verb. The values of its side are in the environment.
 pub fn run(driver: &str, verb: &str) -> ExitCode {
     exit::exit_code(match driver {
+        "host" if verb == "discover" => call::perform(|values| discovery::perform(&values)),
         "postgres" => call::perform(|values| postgres::perform(verb, values)),
         _ if verb == "canary" => call::perform(|values| canary::perform(driver, values)),
         "redis" => call::perform(|values| redis::perform(verb, values)),

@@ -16,6 +16,7 @@
 mod binlog;
 mod clients;
 mod connection;
+pub(crate) mod discovery;
 mod examine;
 mod export;
 mod findings;
@@ -42,6 +43,8 @@ use self::launcher::Launcher;
 use self::side::Side;
 use crate::call::{Outputs, Values};
 use crate::exit::refuse;
+use crate::host::boot_guard;
+use crate::host::daemon::Daemon;
 use crate::rescue::Transfer;
 
 pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
@@ -52,6 +55,8 @@ pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
         "export" => return export::export(side, &Transfer::open(&side.values)?),
         "import" => import::import(side, &Transfer::open(&side.values)?)?,
         "start" => Launcher::find(side)?.start()?,
+        "guard" => boot_guard::install(&side.values, Launcher::find(side)?.unit()?)?,
+        "release" => release(side)?,
         "follow" => follow::follow(side)?,
         "prepare" => switch::prepare(side)?,
         "stop" => switch::stop(side)?,
@@ -60,4 +65,15 @@ pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
         _ => refuse!("the driver mysql has no command {verb:?}; upgrade this agent"),
     }
     Ok(Outputs::new())
+}
+
+/// Lets the primary take writes after a restart. The copies stay read-only.
+fn release(side: &Side) -> Result<()> {
+    if side.values.is_primary().unwrap_or(false)
+        || side.values.primary().is_err() && session::Session::local(side)?.get("@@read_only")? == "0"
+    {
+        session::Session::local(side)?
+            .run("SET PERSIST_ONLY super_read_only = OFF; SET PERSIST_ONLY read_only = OFF")?;
+    }
+    boot_guard::remove(side.values.service())
 }

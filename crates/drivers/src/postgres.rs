@@ -14,6 +14,7 @@
 mod config;
 mod conninfo;
 mod control;
+pub(crate) mod discovery;
 mod examine;
 mod export;
 mod findings;
@@ -26,6 +27,7 @@ mod promote;
 #[cfg(test)]
 mod recorded;
 mod rehearse;
+mod release;
 mod route;
 mod server;
 mod session;
@@ -43,6 +45,7 @@ use anyhow::Result;
 use self::side::Side;
 use crate::call::{Outputs, Values};
 use crate::exit::refuse;
+use crate::host::boot_guard;
 use crate::host::owner::as_agent;
 use crate::rescue::{self, Transfer};
 
@@ -63,6 +66,8 @@ pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
         "promote" => promote::promote(side)?,
         "prepare" => prepare::prepare(side)?,
         "synchronize" => synchronous::synchronize(side)?,
+        "guard" => boot_guard::install(&side.values, launcher::Launcher::find(side)?.unit)?,
+        "release" => release::release(side)?,
         "route" => route::route(side)?,
         _ => refuse!("the driver postgres has no command {verb:?}; upgrade this agent"),
     }

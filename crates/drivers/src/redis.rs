@@ -11,12 +11,14 @@
 
 mod config;
 mod connection;
+pub(crate) mod discovery;
 mod examine;
 mod findings;
 mod follow;
 mod mark;
 #[cfg(test)]
 mod recorded;
+mod release;
 mod session;
 mod side;
 mod status;
@@ -28,6 +30,8 @@ pub(crate) use self::connection::Connection;
 use self::side::Side;
 use crate::call::{Outputs, Values};
 use crate::exit::refuse;
+use crate::host::boot_guard;
+use crate::host::daemon::Daemon;
 
 pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
     let side = &Side::find(values)?;
@@ -35,6 +39,8 @@ pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
         "status" => return status::status(side),
         "examine" => return examine::find(side).map(crate::findings::outputs),
         "start" => side.start()?,
+        "guard" => boot_guard::install(&side.values, side.unit()?)?,
+        "release" => release::release(side)?,
         "follow" => follow::follow(side)?,
         "prepare" => switch::prepare(side)?,
         "stop" => switch::stop(side)?,

@@ -2,6 +2,7 @@
 
 pub(crate) mod accounts;
 pub mod audit;
+pub mod hosts;
 pub mod login_link;
 pub mod name_matching;
 pub(crate) mod state;

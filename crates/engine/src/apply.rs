@@ -328,6 +328,9 @@ impl State {
             Command::RecordProgress { service, token, report } => {
                 self.record_progress(at, service, *token, report)
             }
+            Command::RecordRelease { service, region, failure } => {
+                self.record_release(at, service, region, failure.as_ref())
+            }
             Command::RecordRescue { service, transfer, result } => {
                 self.record_rescue(at, service, transfer, result)
             }

@@ -587,4 +587,13 @@ pub enum Command {
         /// How that has ended.
         result: managed::TransferResult,
     },
+    /// The leader has called `release` on a side of a service that is being deleted.
+    RecordRelease {
+        /// The service.
+        service: String,
+        /// The region of the side.
+        region: String,
+        /// Why it has failed.
+        failure: Option<String>,
+    },
 }

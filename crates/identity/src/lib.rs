@@ -20,6 +20,7 @@ pub mod credentials;
 pub mod folder;
 pub mod https;
 pub mod invitation;
+pub mod joining;
 pub mod name;
 pub mod oidc;
 pub mod renewal;

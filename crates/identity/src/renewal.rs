@@ -6,7 +6,7 @@ use baton_api::operator_client::OperatorClient;
 use baton_api::{EnrollRequest, Enrolled, GetProviderRequest, IdentityProvider, RenewCertificateRequest};
 use baton_transport::connect::{Connect, endpoint, root_cause};
 use time::OffsetDateTime;
-use tonic::transport::Endpoint;
+use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Status};
 
 use crate::Error;
@@ -214,43 +214,62 @@ enum CertificateRequest {
     Renew(RenewCertificateRequest),
 }
 
-impl CertificateRequest {
-    /// Sends the request to one coordinator. The outer error means that the address is invalid.
-    async fn send_to(&self, connect: &Tls, server: &str) -> Result<Result<Enrolled, Status>, Error> {
-        let endpoint =
-            endpoint(server).map_err(Error)?.connect_timeout(REQUEST_TIMEOUT).timeout(REQUEST_TIMEOUT);
-        let mut operator = match connect.connect(&endpoint).await {
-            Ok(channel) => OperatorClient::new(channel),
-            Err(error) => return Ok(Err(Status::unavailable(root_cause(&error)))),
-        };
-        let answer = match self {
+async fn request_certificate(
+    connect: &Tls,
+    servers: &[String],
+    request: &CertificateRequest,
+) -> Result<(String, Enrolled), Error> {
+    let answer = ask_leader(connect, servers, |mut operator| async move {
+        match request {
             CertificateRequest::Enroll(request) => operator.enroll(request.clone()).await,
             CertificateRequest::Renew(request) => operator.renew_certificate(request.clone()).await,
-        };
-        Ok(answer.map(tonic::Response::into_inner))
-    }
+        }
+    });
+    answer.await.map_err(|failure| match failure {
+Unanswered::Refused(why) => Error(why),
+Unanswered::Unreachable(last) => Error(format!(
+"no coordinator issued a certificate; the last one said: {last}. If the coordinators have moved, name one with \
+             --servers or BATON_SERVERS")),
+})
+}
+
+/// Why a request has no answer.
+#[derive(Debug)]
+pub enum Unanswered {
+    /// Repeating it does not help.
+    Refused(String),
+    /// No leader was found. This is the last error.
+    Unreachable(String),
 }
 
 /// Asks each coordinator in turn, and follows redirects to the leader. Retries during an election, so that a person
 /// does not have to log in twice. Returns the address that answered, and its answer.
-async fn request_certificate(
+pub(crate) async fn ask_leader<T, F: Future<Output = Result<tonic::Response<T>, Status>>>(
     connect: &Tls,
     servers: &[String],
-    ask: &CertificateRequest,
-) -> Result<(String, Enrolled), Error> {
+    call: impl Fn(OperatorClient<Channel>) -> F,
+) -> Result<(String, T), Unanswered> {
     let mut last = "no coordinator is named".to_owned();
     for _ in 0..MAX_ELECTION_TRIES {
         let mut is_electing = false;
         let (mut left, mut leader) = (servers.iter(), None);
         let mut asked = Vec::new();
         while let Some(server) = leader.take().or_else(|| left.next().cloned()) {
-            let status = match ask.send_to(connect, &server).await? {
-                Ok(enrolled) => return Ok((server, enrolled)),
+            let endpoint = endpoint(&server)
+                .map_err(Unanswered::Refused)?
+                .connect_timeout(REQUEST_TIMEOUT)
+                .timeout(REQUEST_TIMEOUT);
+            let answer = match connect.connect(&endpoint).await {
+                Ok(channel) => call(OperatorClient::new(channel)).await,
+                Err(error) => Err(Status::unavailable(root_cause(&error))),
+            };
+            let status = match answer {
+                Ok(answer) => return Ok((server, answer.into_inner())),
                 Err(status) => status,
             };
             match status.code() {
                 Code::Aborted | Code::PermissionDenied | Code::InvalidArgument | Code::Unimplemented => {
-                    return Err(Error(status.message().to_owned()));
+                    return Err(Unanswered::Refused(status.message().to_owned()));
                 }
                 Code::FailedPrecondition => {
                     is_electing = true;
@@ -269,10 +288,7 @@ async fn request_certificate(
         }
         tokio::time::sleep(ELECTION_RETRY_INTERVAL).await;
     }
-    Err(Error(format!(
-        "no coordinator issued a certificate; the last one said: {last}. If the coordinators have moved, name one with \
-         --servers or BATON_SERVERS"
-    )))
+    Err(Unanswered::Unreachable(last))
 }
 
 #[cfg(test)]

@@ -116,6 +116,11 @@ impl Leader {
         Some((now_ms.saturating_sub(*at_ms), report)).filter(|(age_ms, _)| *age_ms < HEARD_TIMEOUT_MS)
     }
 
+    /// Drops the reports of keepers that have lost their certificates, so that none of them fills a vacancy.
+    pub fn forget(&mut self, is_revoked: impl Fn(&str, u64) -> bool) {
+        self.reports.retain(|_, (at_ms, report)| !is_revoked(&report.status.keeper.name, *at_ms));
+    }
+
     /// When the keeper in a region has last reported.
     pub fn heard_ms(&self, region: &str) -> Option<u64> {
         self.reports.get(region).map(|(at_ms, _)| *at_ms)

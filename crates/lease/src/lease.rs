@@ -291,11 +291,29 @@ impl Lease {
 
     /// Takes the sides in a new file of the service, if it [can have them](Lease::can_have_sides). A new side is closed.
     pub fn set_sides(&mut self, regions: &[String], now_ms: u64) {
-        let mut new = Lease::of(regions);
-        if new.regions == self.regions || !self.can_have_sides(regions) {
-            return;
+        if Lease::of(regions).regions != self.regions && self.can_have_sides(regions) {
+            self.keep_sides(regions, self.sides(), now_ms);
         }
-        let old = Vec::from_iter(new.regions.iter().map(|region| self.side_in(region)));
+    }
+
+    /// Whether a side can lose its host now. That is like removing the side, and adding it again.
+    pub fn can_vacate(&self, side: Side) -> bool {
+        let others = Vec::from_iter((self.sides() - side).iter().map(|other| self.regions[other].clone()));
+        (self.is_current || self.permit.is_none()) && self.can_have_sides(&others)
+    }
+
+    /// Closes a side whose host has left the cluster, if [that is possible](Lease::can_vacate). The next keeper that is heard there is bound.
+    pub fn vacate(&mut self, side: Side, now_ms: u64) {
+        if self.can_vacate(side) && self.lasts_ms.is_some() {
+            self.keep_sides(&self.regions.clone(), self.sides() - side, now_ms);
+        }
+    }
+
+    fn keep_sides(&mut self, regions: &[String], kept: Sides, now_ms: u64) {
+        let mut new = Lease::of(regions);
+        let old = Vec::from_iter(
+            new.regions.iter().map(|region| self.side_in(region).filter(|side| kept.contains(*side))),
+        );
         let renumber = |sides: Sides| {
             Sides::from_iter((0..old.len()).filter(|side| old[*side].is_some_and(|old| sides.contains(old))))
         };

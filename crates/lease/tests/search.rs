@@ -96,6 +96,8 @@ enum Disturbance {
     /// The side can no longer take over, or can again.
     ChangeFitness(Side),
     RemoveSide(Side),
+    /// The host is retired. Another one boots with its disk, and with a keeper that has just learnt the service.
+    ReplaceHost(Side),
 }
 
 /// Each permit with the side that was asked, or `None` for the leader.
@@ -406,6 +408,17 @@ impl Search {
                 let place = world.place(side)?;
                 world.lease.replace_keeper(place, 0);
             }
+            Disturbance::ReplaceHost(side) => {
+                let place = world
+                    .place(side)
+                    .filter(|place| world.claimed.is_none() && world.lease.can_vacate(*place))?;
+                world.lease.vacate(place, 0);
+                world.lease.declare_off(place, 0);
+                let host = &mut *world.hosts[side];
+                (host.journal, host.has_broken_disk) = (None, false);
+                host.id.journal.push('*');
+                self.reboot(world, side);
+            }
             Disturbance::NewLeader => self.elect(world),
             Disturbance::AskDeposedLeader(side) => {
                 let permit = self.backup.permit().filter(|_| self.breaks(Broken::DeposedLeaderRenews))?;
@@ -492,6 +505,7 @@ impl Model for Search {
                 AskDeposedLeader,
                 ChangeFitness,
                 RemoveSide,
+                ReplaceHost,
             ];
             disturbances.extend(own.map(|disturbance| disturbance(side)));
             let others = Sides::from_iter(0..world.hosts.len()) - side;

@@ -104,6 +104,11 @@ pub enum Profile {
 }
 
 impl Profile {
+    /// The interval of the heartbeats, in milliseconds.
+    pub fn heartbeat_ms(self) -> u64 {
+        self.times().0
+    }
+
     /// Heartbeat, shortest and longest election timeout, lease and renewal, in milliseconds. An agent gives up on a
     /// silent leader after three renewals, which is just before the election.
     fn times(self) -> (u64, (u64, u64), u64, u64) {

@@ -20,6 +20,20 @@ pub(crate) fn find<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
     let (service, name) = (&facts.service, facts.service.name);
     let mut all = match why {
         Why::Paused if let Some(pause) = &service.record.pause => return of_pause(facts, pause),
+        Why::BeingDeleted if let [(region, failure), ..] = service.due_releases()[..] => {
+            let silence = service.asked_agent(region).is_none().then_some("its agent does not answer");
+            let text = format!(
+                "{name} is deleted as soon as Baton has removed its settings from the server in {region}"
+            );
+            vec![match silence.or(failure) {
+                Some(why) => concern(
+                    true,
+                    format!("{text}, which fails: {why}. A second deletion leaves them there"),
+                    Next::Command(format!("baton service delete {name}")),
+                ),
+                None => concern(false, text, show(facts)),
+            }]
+        }
         Why::BeingDeleted => {
             vec![concern(
                 false,

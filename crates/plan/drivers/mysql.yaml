@@ -28,3 +28,5 @@ commands:
   import: {run: exec "$BATON_PROGRAM" driver mysql import, secrets: *secrets}
   prepare: {run: exec "$BATON_PROGRAM" driver mysql prepare, secrets: *secrets}
   synchronize: {run: exec "$BATON_PROGRAM" driver mysql synchronize, secrets: *secrets, timeout: 30s}
+  guard: {run: exec "$BATON_PROGRAM" driver mysql guard}
+  release: {run: exec "$BATON_PROGRAM" driver mysql release, secrets: *secrets}

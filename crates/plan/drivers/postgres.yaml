@@ -64,3 +64,5 @@ commands:
   rehearse: {run: exec "$BATON_PROGRAM" driver postgres rehearse, secrets: *secrets}
   synchronize: {run: exec "$BATON_PROGRAM" driver postgres synchronize, secrets: *secrets, timeout: 30s}
   route: {run: exec "$BATON_PROGRAM" driver postgres route, secrets: *secrets}
+  guard: {run: exec "$BATON_PROGRAM" driver postgres guard}
+  release: {run: exec "$BATON_PROGRAM" driver postgres release, secrets: *secrets}

@@ -25,3 +25,5 @@ commands:
   promote: {run: exec "$BATON_PROGRAM" driver redis promote, secrets: *secrets}
   follow: {run: exec "$BATON_PROGRAM" driver redis follow, secrets: *secrets, timeout: 8760h}
   prepare: {run: exec "$BATON_PROGRAM" driver redis prepare, secrets: *secrets}
+  guard: {run: exec "$BATON_PROGRAM" driver redis guard}
+  release: {run: exec "$BATON_PROGRAM" driver redis release, secrets: *secrets}

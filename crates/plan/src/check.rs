@@ -47,6 +47,7 @@ mod spec;
 mod step;
 mod step_template;
 mod texts;
+mod used_hosts;
 mod used_templates;
 mod uses;
 mod values;

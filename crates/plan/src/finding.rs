@@ -8,6 +8,14 @@ use serde::{Deserialize, Serialize};
 
 /// The output of `examine`. It has one finding in each line.
 pub const OUTPUT: &str = "findings";
+/// The name of a finding whose objects are ports. The keeper of the side then protects them too.
+pub const PORTS: &str = "ports";
+/// The name of a finding that makes Baton call `guard`.
+pub const BOOT_GUARD: &str = "boot-guard";
+/// The name of a finding about another program that fails the server over. Baton refuses a new service with it.
+pub const RIVAL: &str = "rival";
+/// The parameter of `examine` that is `true` if the service is not registered yet. Only [`RIVAL`] counts then.
+pub const IS_NEW: &str = "is-new";
 
 const MAX_FINDINGS: usize = 32;
 const MAX_NAME_BYTES: usize = 60;

@@ -66,6 +66,12 @@ pub struct Managed {
     /// How a failover gets the last writes of a primary whose host lives.
     #[serde(with = "since_7")]
     pub rescue: Option<RescueSettings>,
+    /// The verb `guard`. It has the parameters of `status`.
+    #[serde(with = "since_7")]
+    pub guard: Option<Probe>,
+    /// The verb `release`. It has the parameters of `status`.
+    #[serde(with = "since_7")]
+    pub release: Option<Probe>,
 }
 
 /// The verbs of a rescue, and its time. Both verbs have the parameters of `status`, and those named `RESCUE_…`.
@@ -260,7 +266,7 @@ impl Managed {
 
     /// Whether it has verbs that came with release 0.7.
     pub fn has_verbs_of_0_7(&self) -> bool {
-        self.examine.is_some() || self.rescue.is_some()
+        self.examine.is_some() || self.rescue.is_some() || self.guard.is_some() || self.release.is_some()
     }
 
     /// Whether it was registered with the driver `postgres` of release 0.6, the only one with these values and no `examine`.

@@ -333,6 +333,8 @@ changes! {
     KEPT_CHILD_UNDOS = 7 => keeps_child_undos;
     /// Managed services can have `examine`.
     FINDINGS = 7 => records_findings;
+    /// Hosts can join and leave as a whole, and a service releases its servers before it is deleted.
+    HOSTS = 7 => has_hosts;
     /// Verbs can report their progress, and a promotion that stands still can be ended.
     PROGRESS = 7 => records_progress;
     /// A pause returns if the primary has another database afterwards.

@@ -40,4 +40,12 @@ pub trait Catalogue {
 
     /// All names, for suggestions.
     fn names(&self) -> Vec<String>;
+
+    /// The agent and the address for a side that names only its region. Without a cluster, both are placeholders.
+    ///
+    /// # Errors
+    /// Why the cluster has no single host for it.
+    fn host(&self, _service: &str, region: &str) -> Result<(String, String), String> {
+        Ok((format!("{region}-1"), format!("{region}.invalid")))
+    }
 }

@@ -13,6 +13,7 @@
 
 pub mod connect;
 pub mod connections;
+pub mod local;
 pub mod names;
 pub mod proxy;
 pub mod search;

@@ -18,7 +18,7 @@ use baton_storage::file::{named, sync_folder, write_durably};
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use serde::{Deserialize, Serialize};
 
-use super::listeners::covers;
+use super::listeners::{covers, find_unlisted};
 use super::table::Table;
 use super::{Config, explain_kernel_error};
 
@@ -38,6 +38,12 @@ pub(crate) struct Journal {
     pub(super) protected: BTreeSet<SocketAddr>,
     /// The last value of `--protect` at whose ports a server has listened.
     pub(super) served: Vec<SocketAddr>,
+}
+
+impl Journal {
+    pub(super) fn is_enrolled(&self) -> bool {
+        self.permit.as_ref().is_some_and(|permit| permit.grant != Grant::Released)
+    }
 }
 
 impl Record for Journal {
@@ -124,18 +130,11 @@ pub(super) fn unnamed_services(
     config: &Config,
 ) -> anyhow::Result<BTreeMap<String, Vec<SocketAddr>>> {
     let mut all = BTreeMap::new();
-    for entry in fs::read_dir(data_dir)? {
-        let name = entry?.file_name().to_string_lossy().into_owned();
-        let Some(service) =
-            name.strip_suffix(".lease").filter(|service| !config.protected.contains_key(*service))
-        else {
-            continue;
-        };
+    for service in
+        journaled_services(data_dir)?.iter().filter(|service| !config.protected.contains_key(*service))
+    {
         let files = Files::of(data_dir, service);
-        let has_lease = |journal: &Journal| {
-            journal.region == config.region
-                && journal.permit.as_ref().is_some_and(|permit| permit.grant != Grant::Released)
-        };
+        let has_lease = |journal: &Journal| journal.region == config.region && journal.is_enrolled();
         let Some(mut journal) = super::log_failure(service, files.read()).filter(has_lease) else { continue };
         // A port that the flags give to another service has left this one.
         let taken = Vec::from_iter(config.protected.values().chain(config.forgotten.get(service)).flatten());
@@ -148,12 +147,70 @@ pub(super) fn unnamed_services(
         let ports =
             if journal.served.is_empty() { Vec::from_iter(journal.protected) } else { journal.served };
         if !ports.is_empty() {
-            tracing::warn!(
-                service,
-                ?ports,
-                "goes on protecting a service that --protect leaves out; --forget ends that"
-            );
+            if !config.learns {
+                tracing::warn!(
+                    service,
+                    ?ports,
+                    "goes on protecting a service that --protect leaves out; --forget ends that"
+                );
+            }
             all.insert(service.to_owned(), ports);
+        }
+    }
+    Ok(all)
+}
+
+fn journaled_services(data_dir: &Path) -> io::Result<BTreeSet<String>> {
+    let entries = match fs::read_dir(data_dir) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(BTreeSet::new()),
+        entries => entries
+            .and_then(Iterator::collect::<io::Result<Vec<_>>>)
+            .map_err(|error| named("read", data_dir, &error))?,
+    };
+    Ok(entries
+        .iter()
+        .filter_map(|entry| Some(entry.file_name().to_str()?.strip_suffix(".lease")?.to_owned()))
+        .collect())
+}
+
+/// A service that the keeper of a host protects.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Protection {
+    /// Its name.
+    pub service: String,
+    /// The region of the side.
+    pub region: String,
+    /// The protected ports.
+    pub ports: BTreeSet<SocketAddr>,
+    /// The last permit has opened the side as a copy.
+    pub is_copy: bool,
+    /// The last permit has let the side take writes.
+    pub is_primary: bool,
+    /// The kernel lets clients through now.
+    pub is_open: bool,
+    /// A server listens on one of the ports.
+    pub is_listening: bool,
+}
+
+/// The services that a keeper would protect after a boot. It need not run.
+///
+/// # Errors
+/// If a journal cannot be read.
+pub fn list(data_dir: &Path) -> anyhow::Result<Vec<Protection>> {
+    let mut all = Vec::new();
+    for service in journaled_services(data_dir)? {
+        if let Some(Journal { region, permit: Some(permit), protected: ports, .. }) =
+            Files::of(data_dir, &service).read()?.filter(Journal::is_enrolled)
+            && !ports.is_empty()
+        {
+            let side = permit.regions().position(|own| *own == region);
+            let (is_copy, is_primary) =
+                side.map(|side| (permit.followers.contains(side), permit.grants(side))).unwrap_or_default();
+            let is_open =
+                Table::open(&service, &region, Vec::new()).and_then(|table| table.is_open()).unwrap_or(true);
+            let is_listening = find_unlisted(ports.clone()) != ports;
+            all.push(Protection { service, region, ports, is_copy, is_primary, is_open, is_listening });
         }
     }
     Ok(all)

@@ -81,7 +81,7 @@ fn target(port: SocketAddr) -> SocketAddr {
 }
 
 /// Asks the kernel first. Servers count connections that send nothing, and some then block the client.
-fn find_unlisted(mut wanted: BTreeSet<SocketAddr>) -> BTreeSet<SocketAddr> {
+pub(super) fn find_unlisted(mut wanted: BTreeSet<SocketAddr>) -> BTreeSet<SocketAddr> {
     let listeners = list_listeners().unwrap_or_default();
     wanted.retain(|address| !listeners.iter().any(|listener| serves(listener, address)));
     wanted

@@ -65,7 +65,7 @@ impl Leases for Shared {
             let permit = self.sides().get_mut(&service)?.keeper.answer(&asking, now_ms())?;
             Some((service, serde_json::to_string(&permit).ok()?))
         });
-        Ok(Response::new(RenewLeasesResponse { permits: permits.collect(), servers: Vec::new() }))
+        Ok(Response::new(RenewLeasesResponse { permits: permits.collect(), ..Default::default() }))
     }
 
     async fn watch_leases(

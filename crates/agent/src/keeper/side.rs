@@ -4,7 +4,6 @@ use anyhow::{Context, bail};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::SocketAddr;
-use std::path::Path;
 use std::sync::Arc;
 
 use baton_lease::{
@@ -38,7 +37,7 @@ pub(super) enum Source {
 pub(super) struct Side {
     service: String,
     pub(super) keeper: Keeper,
-    /// The value of `--protect`.
+    /// Where its server should listen, by `--protect` and by the cluster.
     ports: Vec<SocketAddr>,
     table: Table,
     files: Arc<Files>,
@@ -61,24 +60,24 @@ impl Side {
     /// Reads the journal, and adopts the kernel's table with its timers. `id` lacks the journal.
     pub(super) fn start(
         mut id: KeeperId,
-        data_dir: &Path,
         service: &str,
+        ports: Vec<SocketAddr>,
         config: &Config,
     ) -> anyhow::Result<Side> {
-        let (files, ports) = (Arc::new(Files::of(data_dir, service)), config.protected[service].clone());
+        let files = Arc::new(Files::of(&config.data_dir, service));
         let stored = files.read()?;
         let mut journal = match stored.clone() {
             Some(journal) if journal.region == id.region => journal,
             Some(Journal { region, permit: Some(_), .. }) => {
                 bail!(
                     "{} has the journal of {service} in {region}; correct --region or --data-dir",
-                    data_dir.display()
+                    config.data_dir.display()
                 )
             }
             _ => Journal { id: random_id()?, region: id.region.clone(), ..Journal::default() },
         };
         // A mistyped port must not open the real one.
-        let is_enrolled = journal.permit.as_ref().is_some_and(|permit| permit.grant != Grant::Released);
+        let is_enrolled = journal.is_enrolled();
         let forgotten = config.forgotten.get(service).map_or(&[][..], Vec::as_slice);
         journal.protected.retain(|port| is_enrolled && !forgotten.contains(port));
         journal.served.retain(|port| journal.protected.contains(port));
@@ -120,6 +119,30 @@ impl Side {
             peers_ms: BTreeMap::new(),
             lapses: Lapses::default(),
         })
+    }
+
+    pub(super) fn is_enrolled(&self) -> bool {
+        self.journal.is_enrolled()
+    }
+
+    /// Expects the server at `ports`, and protects the `further` ones too. The journal comes first, so that a boot forgets no port.
+    pub(super) fn learn(&mut self, ports: Vec<SocketAddr>, further: &[SocketAddr]) -> anyhow::Result<()> {
+        let mut journal = self.journal.clone();
+        if !self.is_enrolled() && ports != self.ports {
+            (journal.protected, journal.served) = Default::default();
+        }
+        journal.protected.extend(ports.iter().chain(further));
+        if !journal.protected.iter().eq(&self.table.protected) {
+            self.store(journal)?;
+            let old =
+                std::mem::replace(&mut self.table.protected, Vec::from_iter(self.journal.protected.clone()));
+            if self.setting.0 != Gate::Absent {
+                self.table.install(self.setting, None).inspect_err(|_| self.table.protected = old)?;
+            }
+            tracing::info!(service = self.service, ports = ?self.journal.protected, "protects");
+        }
+        self.ports = ports;
+        Ok(())
     }
 
     /// The timer that the gate reads, unless an earlier process started it.

@@ -10,12 +10,13 @@ use baton_api::{RenewLeasesRequest, WatchLeasesRequest};
 use baton_identity::connect::Tls;
 use baton_lease::{Answers, KeeperId, Report};
 use baton_transport::connect::{Connect, Tcp, endpoint, root_cause};
+use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tonic::transport::{Channel, Endpoint};
 
 use super::side::{Source, Timer};
-use super::{RENEW_INTERVAL, Shared, log_failure};
+use super::{Config, RENEW_INTERVAL, Shared, log_failure};
 
 /// After this time, the timer of a request is used again.
 pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
@@ -50,6 +51,10 @@ pub(super) struct Sources {
     shared: Arc<Shared>,
     /// The addresses in the flags.
     given: Vec<String>,
+    /// Its region, if it learns its services.
+    region: Option<String>,
+    /// The services whose permits the tasks in `coordinators` watch.
+    watched: watch::Sender<Vec<String>>,
     /// By address, each with the task that watches it.
     coordinators: BTreeMap<String, (Arc<Link>, JoinSet<()>)>,
     /// By address and name.
@@ -57,8 +62,15 @@ pub(super) struct Sources {
 }
 
 impl Sources {
-    pub(super) fn new(shared: Arc<Shared>, given: Vec<String>) -> Sources {
-        Sources { shared, given, coordinators: BTreeMap::new(), peers: BTreeMap::new() }
+    pub(super) fn new(shared: Arc<Shared>, config: &Config) -> Sources {
+        Sources {
+            shared,
+            given: config.servers.clone(),
+            region: config.learns.then(|| config.region.clone()),
+            watched: watch::Sender::default(),
+            coordinators: BTreeMap::new(),
+            peers: BTreeMap::new(),
+        }
     }
 
     /// Sends the requests, by service. Their answers are handled whenever they come.
@@ -79,11 +91,14 @@ impl Sources {
         for (key, own) in by_peer {
             for some in own.chunks(SERVICES_PER_REQUEST) {
                 let (link, some) = (Arc::clone(&self.peers[&key]), some.iter().cloned().collect());
-                tokio::spawn(ask(Arc::clone(&self.shared), link, Request::of(some)));
+                tokio::spawn(ask(Arc::clone(&self.shared), link, Request::of(some, None)));
             }
         }
+        if !renewals.keys().eq(&*self.watched.borrow()) {
+            self.watched.send_replace(renewals.keys().cloned().collect());
+        }
         self.follow_members();
-        let request = Request::of(renewals);
+        let request = Request::of(renewals, self.region.clone());
         for (link, _) in self.coordinators.values() {
             tokio::spawn(ask(Arc::clone(&self.shared), Arc::clone(link), Arc::clone(&request)));
         }
@@ -97,7 +112,11 @@ impl Sources {
                 && let Some(link) = self.connect(&address, |tls, to| Some(tls.connect_lazy(to)))
             {
                 let mut watching = JoinSet::new();
-                watching.spawn(watch(Arc::clone(&self.shared), link.client.clone()));
+                watching.spawn(watch(
+                    Arc::clone(&self.shared),
+                    link.client.clone(),
+                    self.watched.subscribe(),
+                ));
                 self.coordinators.insert(address, (link, watching));
             }
         }
@@ -127,13 +146,14 @@ impl Sources {
 }
 
 impl Request {
-    fn of(renewals: BTreeMap<String, Renewal>) -> Arc<Request> {
+    fn of(renewals: BTreeMap<String, Renewal>, region: Option<String>) -> Arc<Request> {
         let encode = |(service, renewal): (&String, &Renewal)| {
             Some((service.clone(), serde_json::to_string(&renewal.report).ok()?))
         };
         let message = RenewLeasesRequest {
             reports: renewals.iter().filter_map(encode).collect(),
             forward: renewals.values().any(|renewal| renewal.misses_leader),
+            region,
         };
         Arc::new(Request { renewals, message })
     }
@@ -161,6 +181,9 @@ async fn ask(shared: Arc<Shared>, link: Arc<Link>, request: Arc<Request>) {
     if !response.servers.is_empty() {
         shared.members.send_replace(response.servers);
     }
+    if response.sides.is_some() && response.sides != *shared.leased.borrow() {
+        shared.leased.send_replace(response.sides);
+    }
     for (service, text) in response.permits {
         if let Ok(permit) = serde_json::from_str(&text)
             && let Some((side, renewal)) = shared.sides().get_mut(&service).zip(renewals.get(&service))
@@ -178,13 +201,22 @@ async fn ask(shared: Arc<Shared>, link: Arc<Link>, request: Arc<Request>) {
 }
 
 /// Makes the keeper ask at once when a permit changes, because clients wait for that during a move.
-async fn watch(shared: Arc<Shared>, mut client: LeasesClient<Channel>) {
-    let mut request =
-        WatchLeasesRequest { services: shared.sides().keys().cloned().collect(), numbers: Vec::new() };
+async fn watch(
+    shared: Arc<Shared>,
+    mut client: LeasesClient<Channel>,
+    mut watched: watch::Receiver<Vec<String>>,
+) {
+    let mut numbers = Vec::new();
     loop {
-        match client.watch_leases(request.clone()).await {
+        let request =
+            WatchLeasesRequest { services: watched.borrow_and_update().clone(), numbers: numbers.clone() };
+        let answer = tokio::select! {
+            answer = client.watch_leases(request) => answer,
+            Ok(()) = watched.changed() => continue,
+        };
+        match answer {
             Ok(response) => {
-                request.numbers = response.into_inner().numbers;
+                numbers = response.into_inner().numbers;
                 shared.news.notify_one();
             }
             Err(_) => sleep(RENEW_INTERVAL).await,

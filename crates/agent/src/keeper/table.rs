@@ -115,6 +115,10 @@ impl Table {
         }
     }
 
+    pub(super) fn is_open(&self) -> Result<bool, Errno> {
+        Ok(!matches!(self.read()?, (Gate::Closed, _) | (_, Some(IDLE))))
+    }
+
     /// Whether the kernel has this setting. It no longer knows a timer that has ended.
     pub(super) fn has(&self, setting: Setting) -> Result<bool, Errno> {
         let found = self.read()?;

@@ -27,9 +27,16 @@ pub(crate) fn as_owner_of<T>(directory: &Path, work: impl FnOnce() -> Result<T>)
         return work();
     }
     let owner = fs::metadata(directory).with_context(|| format!("cannot use {}", directory.display()))?.uid();
+    as_user(&owner.to_string(), || Ok(work()))
+        .with_context(|| format!("cannot act as the owner of {}", directory.display()))?
+}
+
+pub(super) fn as_user<T>(user: &str, work: impl FnOnce() -> Result<T>) -> Result<T> {
+    if !Uid::effective().is_root() {
+        return work();
+    }
     let group = Gid::current();
-    assume(&owner.to_string())
-        .with_context(|| format!("cannot act as the owner of {}", directory.display()))?;
+    assume(user)?;
     let result = work();
     setresuid(ROOT, ROOT, ROOT)?;
     setgid(group)?;

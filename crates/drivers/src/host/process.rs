@@ -40,6 +40,38 @@ impl Process {
             && (is_there() || as_agent(is_there))
     }
 
+    /// Whether it is this program, or Python with a script or a module of this name.
+    pub(crate) fn runs(self, program: &str) -> bool {
+        let name = self.name();
+        name == program
+            || name.starts_with("python")
+                && self.title().split(' ').take(3).any(|word| files::name(word.as_ref()) == program)
+    }
+
+    /// A process in a container has ports of its own. One that the agent may not look at counts as the host's.
+    pub(crate) fn shares_network(self) -> bool {
+        as_agent(|| {
+            fs::read_link(self.path("ns/net"))
+                .ok()
+                .is_none_or(|own| fs::read_link("/proc/self/ns/net").is_ok_and(|agents| own == agents))
+        })
+    }
+
+    /// The directory with its program.
+    pub(crate) fn bin(self) -> Option<PathBuf> {
+        Some(fs::read_link(self.path("exe")).ok()?.parent()?.to_owned())
+    }
+
+    /// Does something with the rights of its user, who has chosen its program and its files.
+    pub(crate) fn as_its_user<T>(self, work: impl FnOnce() -> anyhow::Result<T>) -> anyhow::Result<T> {
+        let user = self
+            .numbers("status", "Uid")
+            .first()
+            .copied()
+            .ok_or_else(|| anyhow::anyhow!("the server has ended"))?;
+        super::owner::as_user(&user.to_string(), work)
+    }
+
     pub(crate) fn name(self) -> String {
         self.read("comm").trim_end().to_owned()
     }

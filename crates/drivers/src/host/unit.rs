@@ -14,7 +14,7 @@ pub(crate) fn has_systemd() -> bool {
     Path::new("/run/systemd/system").is_dir()
 }
 
-fn ask(words: &[&str]) -> Result<String> {
+pub(super) fn ask(words: &[&str]) -> Result<String> {
     as_agent(|| read(command("systemctl").args(words)))
 }
 
@@ -87,10 +87,6 @@ impl Unit {
 
     pub(crate) fn begin_stop(&self) -> Result<()> {
         as_agent(|| read(&mut self.command("-n", Unit::STOP))).map(drop)
-    }
-
-    pub(crate) fn has_boot_guard(&self) -> Result<bool> {
-        Ok(self.property("ExecStartPre")?.contains("keeper check"))
     }
 }
 

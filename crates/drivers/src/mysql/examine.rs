@@ -4,8 +4,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Result;
-use baton_plan::finding::Finding;
 use baton_plan::finding::FindingKind::{Risk, Unfit};
+use baton_plan::finding::{Finding, IS_NEW};
 
 use super::findings::{self, Server};
 use super::launcher::Launcher;
@@ -16,7 +16,7 @@ use crate::exit::refuse;
 use crate::failure::{Cause, has_cause};
 use crate::findings::{of_unit, require_accepted, when};
 use crate::host::daemon::Daemon;
-use crate::host::{files, owner, unit};
+use crate::host::{boot_guard, files, owner, unit};
 use crate::runtime::within;
 
 const MIN_VERSION: [u16; 3] = [8, 0, 17];
@@ -26,6 +26,9 @@ const LISTING_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A copy is compared with its primary, so this fails without one, and the earlier findings stand.
 pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
+    if side.values.has(IS_NEW) {
+        return Ok(Vec::new());
+    }
     let (values, session) = (&side.values, &mut Session::local(side)?);
     let own = read_server(session)?;
     let mut all = of_setup(side, &own)?;
@@ -104,6 +107,7 @@ fn of_host(side: &Side, data: &Path) -> Result<impl Iterator<Item = Finding>> {
         ),
         side.program("mysqld").err().map(|error| Finding::new(Risk, "programs", &error.to_string())),
         unit.as_ref().and_then(of_unit),
+        boot_guard::optional_finding(&side.values, unit.as_ref())?,
     ];
     Ok(all.into_iter().flatten())
 }

@@ -37,7 +37,7 @@ fn mysqld(side: &Side, config: &str) -> Result<Command> {
     Ok(server)
 }
 
-fn read_options(side: &Side, config: &str) -> Result<Fields> {
+pub(super) fn read_options(side: &Side, config: &str) -> Result<Fields> {
     Ok(parse_options(&program::read(mysqld(side, config)?.arg("--print-defaults"))?))
 }
 

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use anyhow::{Result, ensure};
-use baton_plan::finding::{Finding, FindingKind};
+use baton_plan::finding::{Finding, FindingKind, IS_NEW};
 use rustix::fs::{Access, access};
 use rustix::io::Errno;
 
@@ -15,20 +15,25 @@ use super::side::Side;
 use super::slots;
 use crate::call::Address;
 use crate::exit::one_line;
-use crate::findings::about;
-use crate::host::files;
+use crate::findings::{about, of_rival};
+use crate::host::process::Process;
 use crate::host::unit::{Unit, has_systemd};
+use crate::host::{boot_guard, files};
 
 const PROGRAMS: [&str; 6] = ["postgres", "psql", "pg_ctl", "pg_controldata", "pg_basebackup", "pg_rewind"];
 
 /// A standby is compared with its primary, so this fails without one, and the earlier findings stand.
 pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
+    if side.values.has(IS_NEW) {
+        return Ok(Vec::from_iter(rival(side)));
+    }
     side.require_database()?;
     side.require_visible_server()?;
     ensure!(side.server()?.is_some(), "no server runs in {side}");
     let (launcher, session) = (Launcher::find(side)?, Session::local(side)??);
     let own = read_server(side, &session)?;
     let mut all = of_host(&launcher)?;
+    all.extend(rival(side));
     all.extend(missing_libraries(&launcher, &session, &own)?);
     all.extend(findings::of_server(side, &own)?);
     if own.is_standby {
@@ -53,6 +58,20 @@ pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
         all.extend(replication(side, &copy)?);
     }
     Ok(all)
+}
+
+pub(super) fn rival(side: &Side) -> Option<Finding> {
+    let runs =
+        |program: &str| Process::all().any(|process| process.runs(program) && process.shares_network());
+    let libraries = || {
+        Some(Launcher::without_systemd(side).ok()?.config().ok()?.get("shared_preload_libraries")?.to_owned())
+    };
+    if side.file("patroni.dynamic.json").exists() && runs("patroni") {
+        Some(of_rival("Patroni", "pause it, and then stop and disable it on all hosts"))
+    } else {
+        (libraries()?.contains("repmgr") && runs("repmgrd"))
+            .then(|| of_rival("repmgrd", "stop and disable it on all hosts"))
+    }
 }
 
 fn read_server(side: &Side, session: &Session) -> Result<Server> {
@@ -107,15 +126,9 @@ fn of_host(launcher @ Launcher { side, unit, .. }: &Launcher<'_>) -> Result<Vec<
     all.extend(about(FindingKind::Risk, "unreadable-files", unreadable.map(|path| files::name(&path).to_owned()).collect(), |names| {
         format!("it could neither be rebuilt nor copied, because its user cannot read {names} in {side}; move that away")
     }));
-    if let Some(unit @ Unit(name)) = unit {
+    if let Some(unit) = unit {
         all.extend(crate::findings::of_unit(unit));
-        if !unit.has_boot_guard()? {
-            let line = format!(
-                "ExecStartPre=+/usr/bin/baton keeper check {}",
-                side.values.variable("BATON_SERVICE")
-            );
-            all.push(risk("boot-guard", &format!("after a boot, {name} could start without its keeper; give it `{line}`, as in the manual's postgres.md")));
-        }
+        all.extend(boot_guard::finding(unit)?);
     } else if let Some(server) = side.server()?.filter(|_| has_systemd())
         && let Some(other) = server.process.unit().map(Unit)
         && other.property("MainPID")? == server.process.0.to_string()

@@ -14,7 +14,7 @@ use crate::exit::refuse;
 use crate::host::{files, owner, program};
 
 /// Those of `postgres.yaml` that are neither empty nor false.
-const DEFAULTS: [(&str, &str); 8] = [
+pub(super) const DEFAULTS: [(&str, &str); 8] = [
     ("port", "5432"),
     ("user", "postgres"),
     ("database", "postgres"),
@@ -115,7 +115,7 @@ pub(super) fn require_plain(path: &Path) -> Result<()> {
     Ok(())
 }
 
-fn find_data(port: &str) -> Result<PathBuf> {
+pub(super) fn find_data(port: &str) -> Result<PathBuf> {
     let of_pgdg = Vec::from_iter(PGDG_DIRECTORIES.into_iter().flat_map(files::matching));
     let configs =
         files::matching(DEBIAN_CONFIGS).chain(of_pgdg.iter().map(|data| data.join("postgresql.conf")));
@@ -131,7 +131,7 @@ fn find_data(port: &str) -> Result<PathBuf> {
     }
 }
 
-fn find_programs(data: &Path) -> Result<PathBuf> {
+pub(super) fn find_programs(data: &Path) -> Result<PathBuf> {
     let in_path = ["/var/lib/postgresql", "/var/lib/pgsql"]
         .iter()
         .find_map(|base| data.strip_prefix(base).ok()?.iter().next()?.to_str());

@@ -1,16 +1,16 @@
 //! The verb `examine`. It collects facts, and changes nothing.
 
 use anyhow::Result;
-use baton_plan::finding::Finding;
 use baton_plan::finding::FindingKind::{Risk, Unfit};
+use baton_plan::finding::{Finding, IS_NEW};
 
 use super::findings::{self, Server};
 use super::session::Session;
 use super::side::{FOLLOW_NOBODY, Side};
 use crate::failure::{Cause, has_cause, has_code};
-use crate::findings::{about, of_unit, require_accepted, when};
+use crate::findings::{about, of_rival, of_unit, require_accepted, when};
 use crate::host::daemon::Daemon;
-use crate::host::{files, owner};
+use crate::host::{boot_guard, files, owner};
 
 /// A transaction checks these without running them.
 const QUEUED_COMMANDS: [&[&str]; 6] = [
@@ -26,10 +26,16 @@ const OTHER_COMMANDS: [&[&str]; 2] = [&["SAVE"], &["PSYNC", "?", "-1"]];
 /// A copy is compared with its primary, so this fails without one, and the earlier findings stand.
 pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
     let session = &mut Session::local(side)?;
+    if side.values.has(IS_NEW) {
+        return rival(session).map(Vec::from_iter);
+    }
     let own = read_server(session)?;
     let mut all = of_setup(side, session, &own)?;
     all.extend(findings::of_server(&side.values, &own));
-    all.extend(match side.unit()? {
+    all.extend(rival(session)?);
+    let unit = side.unit()?;
+    all.extend(boot_guard::optional_finding(&side.values, unit.as_ref())?);
+    all.extend(match unit {
         Some(unit) => of_unit(&unit),
         None => side.program().err().map(|error| Finding::new(Risk, "programs", &error.to_string())),
     });
@@ -51,6 +57,15 @@ pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
 pub(super) fn require_setup(side: &Side, session: &mut Session) -> Result<()> {
     let own = read_server(session)?;
     require_accepted(&side.values, &of_setup(side, session, &own)?)
+}
+
+/// Each Sentinel subscribes to this channel on all of its servers.
+pub(super) fn rival(session: &mut Session) -> Result<Option<Finding>> {
+    let subscribers: Option<(String, u64)> =
+        unless_forbidden(session.ask(&["PUBSUB", "NUMSUB", "__sentinel__:hello"]))?;
+    Ok(subscribers
+        .filter(|(_, count)| *count > 0)
+        .map(|_| of_rival("Sentinel", "stop and disable all sentinels")))
 }
 
 fn read_server(session: &mut Session) -> Result<Server> {

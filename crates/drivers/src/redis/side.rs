@@ -17,9 +17,11 @@ use crate::host::unit::{self, Unit};
 use crate::host::{files, program};
 
 pub(super) const DEFAULTS: [(&str, &str); 1] = [("port", "6379")];
-const CONFIGS: [&str; 3] = ["/etc/redis/redis.conf", "/etc/valkey/valkey.conf", "/etc/redis.conf"];
+pub(super) const CONFIGS: [&str; 3] = ["/etc/redis/redis.conf", "/etc/valkey/valkey.conf", "/etc/redis.conf"];
 /// Nothing listens at this address. A server that follows it takes no write, and feeds no copy.
 pub(super) const FOLLOW_NOBODY: [&str; 3] = ["replicaof", "127.0.0.1", "1"];
+pub(super) const COMMENT: &str =
+    "# The server starts as a replica of nobody. Baton checks its data, and then gives it its role.";
 
 pub(super) struct Side {
     pub(super) values: Values,
@@ -62,8 +64,6 @@ impl Side {
 
     /// Makes the server start as a replica of nobody. `examine` reports a file that cannot be written.
     pub(super) fn guard_restarts(&self) {
-        const COMMENT: &str =
-            "# The server starts as a replica of nobody. Baton checks its data, and then gives it its role.";
         if self.is_guarded() {
             return;
         }

@@ -5,9 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use baton_plan::stored::{since_3, since_5};
+use baton_plan::stored::{since_3, since_5, since_7};
 use serde::{Deserialize, Serialize};
 
+use crate::access::hosts::{HostChange, Hosts};
 use crate::access::login_link::{LoginLink, OfferedLink};
 
 /// Roles that may do something by themselves, each also what those before it may. Others only count in approvals.
@@ -37,6 +38,9 @@ pub struct Access {
     /// The address of the leader's console.
     #[serde(with = "since_5")]
     pub console_url: Option<String>,
+    /// The hosts that have joined as a whole.
+    #[serde(with = "since_7")]
+    pub hosts: Hosts,
 }
 
 /// The newest certificate of an administrator that the cluster has seen.
@@ -130,6 +134,8 @@ pub enum AccessChange {
         /// The digest of its secret.
         digest: String,
     },
+    /// Let a host in, or take one out.
+    Host(Box<HostChange>),
 }
 
 /// An account at the provider, and whose it is.

@@ -3,3 +3,4 @@
 pub(crate) mod answers;
 pub(crate) mod audited;
 pub(crate) mod change;
+mod hosts;

@@ -118,6 +118,7 @@ impl Command {
             RecordStatus { .. } | Steer { .. } => (MANAGED_SERVICES, SMALL, None, All, false),
             RecordFindings { .. } => (FINDINGS, OUTPUTS, None, All, false),
             RecordProgress { .. } => (PROGRESS, SMALL, None, All, false),
+            RecordRelease { .. } => (HOSTS, SMALL, None, All, false),
             RecordRescue { .. } => (RESCUE, SMALL, None, All, false),
             RecordClients { .. } | RecordTrace { .. } => (CANARIES, OUTPUTS, None, All, false),
             Wish { request, service, .. } => {
@@ -208,6 +209,7 @@ fn access_version(change: &AccessChange) -> u32 {
     match change {
         AccessChange::Admit(_) | AccessChange::Assign(_) | AccessChange::Recognize { .. } => ACCOUNTS,
         AccessChange::CreateLink { .. } | AccessChange::UseLink { .. } => SHARED_CONSOLE,
+        AccessChange::Host(_) => HOSTS,
         AccessChange::Grant(_)
         | AccessChange::Withdraw(_)
         | AccessChange::Invite { .. }

@@ -17,6 +17,7 @@ const MAX_JOURNALS: usize = 64;
 impl ManagedState {
     /// Follows a new file. Its verbs may differ, so all sides are asked again, and failed runs get another chance.
     pub(crate) fn register(&mut self, file: &Managed, now_ms: u64) {
+        self.unreleased = None;
         self.sides.retain(|region, _| file.side(region).is_some());
         // A side that joins later may follow a server that has left.
         let relation = if self.writer.is_some() { Relation::Former } else { Relation::Stale };
@@ -31,6 +32,27 @@ impl ManagedState {
         }
         self.ended.retain(|ended| ended.failure.is_none());
         self.history.forget_false_claim();
+    }
+
+    /// Forgets a side whose host has left. Nothing is known about the data of the next one.
+    pub(crate) fn vacate(&mut self, region: &str, now_ms: u64) {
+        self.sides.insert(
+            region.to_owned(),
+            SideState { relation: Relation::Unchecked, changed_ms: now_ms, ..SideState::default() },
+        );
+    }
+
+    pub(crate) fn await_release(&mut self, regions: Vec<String>) {
+        self.unreleased = Some(regions.into_iter().map(|region| (region, None)).collect());
+    }
+
+    pub(crate) fn note_release(&mut self, region: &str, failure: Option<&String>) {
+        if let Some(left) = &mut self.unreleased
+            && left.remove(region).is_some()
+            && failure.is_some()
+        {
+            left.insert(region.to_owned(), failure.cloned());
+        }
     }
 
     /// Forgets all that a backup cannot know.

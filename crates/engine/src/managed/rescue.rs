@@ -120,7 +120,11 @@ impl ManagedState {
         history.rescue.last = (!result.is_unanswered).then(|| (transfer.clone(), result.clone()));
         if result.bytes > 0 {
             let sum = history.rescue.imported.entry(to.clone()).or_default();
-            *sum = sum.saturating_add(if result.failure.is_none() && !result.is_unanswered { result.bytes } else { 0 });
+            *sum = sum.saturating_add(if result.failure.is_none() && !result.is_unanswered {
+                result.bytes
+            } else {
+                0
+            });
             self.note_change(to, now.time_ms);
         }
     }

@@ -62,6 +62,9 @@ pub struct ManagedState {
     /// The pause that has ended, until the writer has shown which database it has.
     #[serde(with = "since_7")]
     pub(super) ended_pause: Option<Pause>,
+    /// While it is being deleted: the sides on which `release` has not succeeded, each with its last failure.
+    #[serde(with = "since_7")]
+    pub unreleased: Option<BTreeMap<String, Option<String>>>,
 }
 
 /// A person's pause.

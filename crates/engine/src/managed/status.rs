@@ -107,9 +107,8 @@ fn warning(outputs: &Outputs) -> Option<Box<str>> {
 }
 
 pub(super) fn flag(outputs: &Outputs, name: &str) -> bool {
-output(outputs, name).is_some_and(|text| {
-            !["false", "no", "none", "null", "0"].contains(&text.to_lowercase().as_str())
-        })
+    output(outputs, name)
+        .is_some_and(|text| !["false", "no", "none", "null", "0"].contains(&text.to_lowercase().as_str()))
 }
 
 pub(super) fn wrong_output(outputs: &Outputs, name: &str, wanted: &str) -> String {

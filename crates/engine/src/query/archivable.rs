@@ -155,6 +155,7 @@ fn run_ids(command: &Command) -> impl Iterator<Item = &str> {
         | Command::RecordFindings { .. }
         | Command::RecordProgress { .. }
         | Command::RecordRescue { .. }
+        | Command::RecordRelease { .. }
         | Command::Steer { .. }
         | Command::RecordClients { .. }
         | Command::Wish { .. }

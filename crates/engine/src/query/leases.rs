@@ -90,6 +90,9 @@ impl State {
             format!("baton service set {name} {region} {} --reason \"…\"", Activity::of(is_active).word());
         let on_host = format!("on the host in {region}: systemctl status baton-keeper");
         let Some(status) = &lease.seen().keepers[side] else {
+            if let Some(problem) = self.host_problem(name, region) {
+                return Some(problem);
+            }
             let first = self.keeper_command(name, region).filter(|_| lease.is_vacant(side));
             let next = first.map_or(on_host, |command| format!("on the host in {region}: {command}"));
             return Some(Problem::new(format!("the leader hears no keeper of {name} in {region}"), next));
@@ -170,9 +173,31 @@ impl State {
         Some(Problem::new(what, next))
     }
 
-    /// The command that starts the keeper of a side of a managed service.
+    /// The command that starts the keeper of a side of a managed service. A host that has joined has one already.
     pub fn keeper_command(&self, name: &str, region: &str) -> Option<String> {
-        Some(self.service(name)?.0.managed.as_ref()?.side(region)?.keeper_command(name))
+        let side = self.service(name)?.0.managed.as_ref()?.side(region)?;
+        (!self.access.hosts.by_name.contains_key(&side.agent)).then(|| side.keeper_command(name))
+    }
+
+    /// A side whose host has left, or was replaced by one with another address.
+    fn host_problem(&self, name: &str, region: &str) -> Option<Problem> {
+        let (side, hosts) =
+            (self.service(name)?.0.managed.as_ref()?.side(region)?, &self.access.hosts.by_name);
+        self.services
+            .lease((name, region))
+            .filter(|(lease, side)| lease.is_vacant(*side) && !hosts.is_empty())?;
+        let (agent, wanted) = (&side.agent, side.value("host"));
+        match hosts.get(agent) {
+            Some(host) if host.address != wanted => Some(Problem::new(
+                format!("{agent} has the address {}, and {name} has its side at {wanted}", host.address),
+                "baton apply FILE",
+            )),
+            None if !self.agents.by_name.contains_key(agent) => Some(Problem::new(
+                format!("{name} has no host in {region}; let one join, and apply the file again"),
+                "baton host invite",
+            )),
+            _ => None,
+        }
     }
 
     fn only_rejoins(&self, plan: &str) -> bool {

@@ -117,9 +117,20 @@ impl<'a> ManagedService<'a> {
         self.writer().filter(|_| is_replaced && self.rules.notices_other_database())
     }
 
-    /// Whether it only waits for its keepers to open their ports.
+    /// The sides whose `release` is due, each with its last failure. The writer comes last, because its copies use its slots.
+    pub fn due_releases(&self) -> Vec<(&'a str, Option<&'a str>)> {
+        let is_off =
+            |region: &str| self.lease_of(region).is_some_and(|(lease, side)| lease.is_declared_off(side));
+        let left = self.record.unreleased.iter().flatten().filter(|(region, _)| !is_off(region));
+        let (writer, copies): (Vec<_>, Vec<_>) = left
+            .map(|(region, failure)| (region.as_str(), failure.as_deref()))
+            .partition(|(region, _)| self.writer() == Some(region));
+        if copies.is_empty() { writer } else { copies }
+    }
+
+    /// Whether it only waits for its servers to be released, and for its keepers to open their ports.
     pub fn is_being_deleted(&self) -> bool {
-        self.lease.is_some_and(|lease| lease.lasts_ms().is_none())
+        self.record.unreleased.is_some() || self.lease.is_some_and(|lease| lease.lasts_ms().is_none())
     }
 
     /// The agent of a side, if it has ever joined in that region.

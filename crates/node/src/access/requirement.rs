@@ -222,7 +222,9 @@ mod tests {
     /// The requirement of each RPC, and whether it changes anything.
     const PINNED: [(Requirement, bool, &str); 15] = [
         (Requirement::Nothing, false, "GetProvider"),
-        (Requirement::Nothing, true, "Enroll RenewCertificate"),
+        (Requirement::Nothing, true, "Enroll RenewCertificate JoinHost"),
+        (Requirement::Agent, true, "LeaveHost"),
+        (Requirement::RoleForAll("admin"), false, "Discover"),
         (Requirement::Certificate, false, "GetAccess"),
         (Requirement::Coordinator, true, "LogIn"),
         (Requirement::Role("viewer"), true, "CreateLoginLink"),
@@ -231,7 +233,7 @@ mod tests {
             Requirement::Role("viewer"),
             false,
             "ListPlans GetPlan ListTemplates GetTemplate GetReadiness GetAnsweringRegions ListRuns GetRun WatchRun \
-             GetEvents GetOutput ListAutomations TestTrigger ListRegions ListLocks ListResources GetClusterStatus \
+             GetEvents GetOutput ListAutomations TestTrigger ListHosts ListRegions ListLocks ListResources GetClusterStatus \
              GetUpgrade GetDrillTerms GetDrillMarks ListMoves GetRunContext",
         ),
         (Requirement::AnyRole, true, "Decide"),
@@ -252,7 +254,7 @@ mod tests {
         (
             Requirement::RoleForAll("admin"),
             true,
-            "AddMember PromoteMember RemoveMember PreferLeader SetRetention FinalizeUpgrade Backup ChangeAccess",
+            "AddMember PromoteMember RemoveMember PreferLeader SetRetention FinalizeUpgrade Backup ChangeAccess InviteHost RetireHost",
         ),
     ];
 

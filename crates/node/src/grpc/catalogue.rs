@@ -4,13 +4,17 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use baton_engine::State;
+use baton_engine::access::hosts::Host;
 use baton_engine::plans::TemplateVersion;
 use baton_plan::StepTemplate;
 use baton_plan::template::Catalogue;
 
-/// All templates at one moment. It is cheap to create, because it shares the templates with the state.
+/// All templates and hosts at one moment. It is cheap to create, because it shares the templates with the state.
 pub(crate) struct TemplateCatalogue {
     registered: BTreeMap<String, Vec<Arc<TemplateVersion>>>,
+    hosts: BTreeMap<String, Host>,
+    /// By service and region, the joined hosts that have a side already.
+    placed: BTreeMap<(String, String), String>,
 }
 
 /// One version of one template.
@@ -21,7 +25,18 @@ pub(crate) enum CatalogueEntry {
 
 impl TemplateCatalogue {
     pub(crate) fn of(state: &State) -> TemplateCatalogue {
-        TemplateCatalogue { registered: state.templates.clone() }
+        let (hosts, mut placed) = (state.access.hosts.by_name.clone(), BTreeMap::new());
+        for service in state.automations.services() {
+            let sides = service
+                .managed
+                .iter()
+                .flat_map(|file| &file.sides)
+                .filter(|side| hosts.get(&side.agent).is_some_and(|host| host.region == side.region));
+            placed.extend(
+                sides.map(|side| ((service.about.name.clone(), side.region.clone()), side.agent.clone())),
+            );
+        }
+        TemplateCatalogue { registered: state.templates.clone(), hosts, placed }
     }
 
     /// Finds a version of a template, or the newest. Registered templates take precedence over built-in ones.
@@ -47,6 +62,19 @@ impl Catalogue for TemplateCatalogue {
     fn find(&self, name: &str, version: Option<u32>) -> Option<(u32, StepTemplate)> {
         let found = self.get(name, version)?;
         Some((found.version(), found.template().clone()))
+    }
+
+    fn host(&self, service: &str, region: &str) -> Result<(String, String), String> {
+        let placed = self.placed.get(&(service.to_owned(), region.to_owned()));
+        let fitting = self
+            .hosts
+            .iter()
+            .filter(|(name, host)| host.region == region && placed.is_none_or(|own| own == *name));
+        match Vec::from_iter(fitting)[..] {
+            [(name, host)] => Ok((name.clone(), host.address.clone())),
+            [] => Err(format!("the side has no `agent`, and no host has joined in {region}")),
+            _ => Err(format!("the side has no `agent`, and {region} has several hosts")),
+        }
     }
 
     fn names(&self) -> Vec<String> {

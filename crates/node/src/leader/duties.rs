@@ -66,6 +66,7 @@ async fn lead(
         cluster.hand_over_when_unreachable(),
         conditions::evaluate(&leader_term),
         routes::follow(&leader_term),
+        super::hosts::follow(&leader_term),
         copies::follow(&leader_term),
         keepers::follow(&leader_term),
         pilot::follow(&leader_term),

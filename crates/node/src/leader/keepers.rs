@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::Duration;
 
+use baton_api::{LeasedSide, LeasedSides};
 use baton_engine::{Command, Stamp, State};
 use baton_lease::{Leader, Permit, Report, Status};
+use baton_plan::finding;
 use futures::future::join_all;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, timeout};
@@ -43,6 +45,19 @@ pub(crate) fn answer(term: &LeaderTerm, service: &str, report: Report) -> Option
     })
 }
 
+/// The sides in a region that need a keeper. Each keeper there picks those of its own host.
+pub(crate) fn sides_in(state: &State, region: &str) -> LeasedSides {
+    let sides = state.leases().filter_map(|(name, _)| {
+        let service = state.managed(name, state.stamp)?;
+        let (host, port) = service.file.side(region)?.address()?;
+        let open =
+            service.findings(region).filter(|one| one.name == finding::PORTS).flat_map(|one| &one.objects);
+        let further_ports = open.filter_map(|port| port.parse().ok()).collect();
+        Some(LeasedSide { service: name.to_owned(), host: host.to_owned(), port: port.into(), further_ports })
+    });
+    LeasedSides { sides: sides.collect() }
+}
+
 /// Whether the keeper of a side has reported to this leader since a cluster time.
 pub(crate) fn is_heard_since(term: &LeaderTerm, service: &str, region: &str, since_ms: u64) -> bool {
     lock(&term.keepers.leaders).get(service).and_then(|leader| leader.heard_ms(region)) >= Some(since_ms)
@@ -73,6 +88,14 @@ fn changes(term: &LeaderTerm) -> Vec<Command> {
         let changes = state.leases().filter_map(|(name, _)| {
             let (lease, now_ms) = (state.trusted_lease(name)?, term.clock.now().time_ms);
             let leader = leaders.entry(name.to_owned()).or_insert_with(|| Leader::continuing(lease, now_ms));
+            leader.forget(|keeper, heard_ms| {
+                // A request may have passed its check just before the revocation.
+                state.access.revoked.contains_key(keeper)
+                    && !state.access.is_valid(
+                        keeper,
+                        wall_ms().saturating_sub_unsigned(now_ms.saturating_sub(heard_ms)) / 1000 - 1,
+                    )
+            });
             let can_take_over = |side: usize| {
                 let region = &lease.regions()[side];
                 baton_pilot::can_take_over(state, name, region, term.clock.now())

@@ -44,23 +44,31 @@ pub(super) async fn follow(term: &Arc<LeaderTerm>) {
         let names = term.cluster.read(managed_names);
         for name in &names {
             let (questions, transfer, steering) = term.cluster.read(|state| {
-(due_questions(state, name, now), baton_pilot::due_transfer(state, name, now), decide(state, name, now))
-});
-for question in questions {
-let (term, subject) = (Arc::clone(term), Subject::Side(question.clone()));
-if busy.insert(subject.clone()) {
-tasks.spawn(attempt(subject, async move { question.ask(&term).await }));
-}
-}
-if let Some(transfer) = transfer
-&& busy.iter().filter(|subject| matches!(subject, Subject::Rescue { .. })).count() < rescue::MAX_TRANSFERS
-&& let subject = (Subject::Rescue { service: name.clone() })
-&& busy.insert(subject.clone())
-{
-let (term, service) = (Arc::clone(term), name.clone());
-tasks.spawn(attempt(subject, async move { rescue::carry_out(&term, &service, transfer).await }));
-}
-let (term, name, subject) =
+                (
+                    due_questions(state, name, now),
+                    baton_pilot::due_transfer(state, name, now),
+                    decide(state, name, now),
+                )
+            });
+            for question in questions {
+                let (term, subject) = (Arc::clone(term), Subject::Side(question.clone()));
+                if busy.insert(subject.clone()) {
+                    tasks.spawn(attempt(subject, async move { question.ask(&term).await }));
+                }
+            }
+            if let Some(transfer) = transfer
+                && busy.iter().filter(|subject| matches!(subject, Subject::Rescue { .. })).count()
+                    < rescue::MAX_TRANSFERS
+                && let subject = (Subject::Rescue { service: name.clone() })
+                && busy.insert(subject.clone())
+            {
+                let (term, service) = (Arc::clone(term), name.clone());
+                tasks.spawn(attempt(
+                    subject,
+                    async move { rescue::carry_out(&term, &service, transfer).await },
+                ));
+            }
+            let (term, name, subject) =
                 (Arc::clone(term), name.clone(), Subject::Orders { service: name.clone() });
             if let Some(steering) = steering
                 && busy.insert(subject.clone())
@@ -83,8 +91,10 @@ let (term, name, subject) =
 
 /// Keeps a subject busy for a moment if its work has no result.
 async fn attempt(subject: Subject, work: impl Future<Output = Option<()>>) -> Subject {
-if work.await.is_none() { sleep(RETRY_INTERVAL).await; }
-subject
+    if work.await.is_none() {
+        sleep(RETRY_INTERVAL).await;
+    }
+    subject
 }
 
 fn managed_names(state: &State) -> Vec<String> {

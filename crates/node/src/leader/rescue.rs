@@ -62,13 +62,13 @@ pub(super) async fn carry_out(term: &LeaderTerm, service: &str, transfer: Transf
         done = target.run().await.map(drop);
     }
     match done {
-Ok(()) => {}
-Err(Interruption::Failure(why)) => result.failure = Some(why),
-// The log may have crashed that copy, and no other one may get it then.
-Err(Interruption::Silence) if result.bytes > 0 => result.is_unanswered = true,
-Err(Interruption::Silence) => return None,
-}
-tracing::info!(service, ?transfer, ?result, "rescues a log");
+        Ok(()) => {}
+        Err(Interruption::Failure(why)) => result.failure = Some(why),
+        // The log may have crashed that copy, and no other one may get it then.
+        Err(Interruption::Silence) if result.bytes > 0 => result.is_unanswered = true,
+        Err(Interruption::Silence) => return None,
+    }
+    tracing::info!(service, ?transfer, ?result, "rescues a log");
     term.proposer
         .propose(Command::RecordRescue { service: service.to_owned(), transfer: transfer.into(), result })
         .await

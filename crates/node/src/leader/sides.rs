@@ -18,6 +18,7 @@ use crate::leader::questions::Lane;
 use crate::leader::term::LeaderTerm;
 
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
+const RELEASE_INTERVAL: Duration = Duration::from_secs(2);
 const OUTPUT_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_OUTPUT_BYTES: u32 = 256 << 10;
 
@@ -32,6 +33,7 @@ pub(super) struct SideQuestion {
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Topic {
+    /// It becomes `release` once the service is being deleted. `status` would undo that, so the two must not overlap.
     Status,
     Findings,
     /// Of the attempt with this token.
@@ -50,6 +52,9 @@ pub(super) fn due_questions(state: &State, name: &str, now: Stamp) -> Vec<SideQu
         let attempts = side.attempts.iter().filter(|(_, verb)| verb.changes_server());
         due.extend(attempts.map(|(token, _)| (region.as_str(), Topic::Progress(*token))));
     }
+    if service.record.unreleased.is_some() {
+        due = service.due_releases().into_iter().map(|(region, _)| (region, Topic::Status)).collect();
+    }
     let questions = due.into_iter().filter_map(|(region, topic)| {
         let agent = service.asked_agent(region)?.join.instance.agent.clone();
         Some(SideQuestion { service: name.to_owned(), region: region.to_owned(), agent, topic })
@@ -61,6 +66,9 @@ impl SideQuestion {
     /// `None` if the agent has not answered. The pilot notices that by the age of the last answer.
     pub(super) async fn ask(&self, term: &LeaderTerm) -> Option<()> {
         let command = match self.topic {
+            Topic::Status if self.read(term, |service| Some(service.record.unreleased.is_some()))? => {
+                self.release(term).await?
+            }
             Topic::Status => self.status(term).await?,
             Topic::Findings => self.findings(term).await?,
             Topic::Progress(token) => return self.follow_progress(term, token).await,
@@ -94,6 +102,41 @@ impl SideQuestion {
         })
     }
 
+    async fn release(&self, term: &LeaderTerm) -> Option<Command> {
+        let query = self.read(term, |service| {
+            service.due_releases().iter().find(|(region, _)| *region == self.region)?;
+            self.query(service, service.file.release.as_ref()?, &[])
+        })?;
+        let failure = outputs(term.questions.query(Lane::Service, &self.agent, &query).await.ok()?).err();
+        if failure.is_some() {
+            sleep(RELEASE_INTERVAL).await;
+        }
+        Some(Command::RecordRelease { service: self.service.clone(), region: self.region.clone(), failure })
+    }
+
+    /// Removes the finding `boot-guard` together with its cause. Without an enrolled keeper, the guard would block each start.
+    async fn guard(&self, term: &LeaderTerm, findings: &mut Vec<Finding>) -> Option<()> {
+        let at = findings.iter().position(|one| one.name == finding::BOOT_GUARD)?;
+        let query = self.read(term, |service| {
+            let (lease, place) = service.lease_of(&self.region).filter(|_| !service.is_being_deleted())?;
+            let side = service.file.side(&self.region)?;
+            (lease.has_confirmed(place) && !findings[at].is_accepted(|name| side.value(name)))
+                .then_some(())?;
+            self.query(service, service.file.guard.as_ref()?, &[])
+        })?;
+        match outputs(term.questions.query(Lane::Measurement, &self.agent, &query).await.ok()?) {
+            Ok(_) => drop(findings.remove(at)),
+            Err(why) => {
+                findings[at] = Finding::new(
+                    findings[at].kind,
+                    finding::BOOT_GUARD,
+                    &format!("Baton cannot install the boot guard: {why}"),
+                )
+            }
+        }
+        Some(())
+    }
+
     async fn findings(&self, term: &LeaderTerm) -> Option<Command> {
         let asked_ms = term.clock.now().time_ms;
         let query = self.read(term, |service| {
@@ -116,7 +159,7 @@ impl SideQuestion {
         })?;
         let (answer, login) =
             tokio::join!(term.questions.query(Lane::Measurement, &self.agent, &query), self.try_login(term));
-        let answer = outputs(answer.ok()?).and_then(|outputs| {
+        let mut answer = outputs(answer.ok()?).and_then(|outputs| {
             let missing = || {
                 format!("it has no output `{}`, which must be empty if it has found nothing", finding::OUTPUT)
             };
@@ -124,6 +167,9 @@ impl SideQuestion {
             findings.extend(login);
             Ok(findings)
         });
+        if let Ok(findings) = &mut answer {
+            self.guard(term, findings).await;
+        }
         self.read(term, |service| service.takes_clients(&self.region).then_some(()))?;
         Some(Command::RecordFindings {
             service: self.service.clone(),
@@ -191,14 +237,18 @@ pub(super) fn side_query(
 ) -> Option<(String, Query)> {
     let mut params = service.file.values(service.file.side(region)?, service.writer());
     params.extend(more.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
+    let agent = &service.asked_agent(region)?.join;
+    Some((agent.instance.agent.clone(), verb_query(verb, params)?.with_region(&agent.region)))
+}
+
+pub(crate) fn verb_query(verb: &Probe, params: BTreeMap<String, String>) -> Option<Query> {
     let query = Query::new(&verb.command, Purpose::Perform, verb.timeout_ms, |text| {
         text.render(&ParamScope(&params))
     });
-    let agent = &service.asked_agent(region)?.join;
-    Some((agent.instance.agent.clone(), query.ok()?.with_params(params).with_region(&agent.region)))
+    Some(query.ok()?.with_params(params))
 }
 
-pub(super) fn outputs(answer: QueryAnswer) -> Result<BTreeMap<String, String>, String> {
+pub(crate) fn outputs(answer: QueryAnswer) -> Result<BTreeMap<String, String>, String> {
     match answer.exit_code {
         _ if answer.succeeded => Ok(answer.outputs),
         Some(code) => Err(format!("it exited with code {code}: {}", answer.message)),

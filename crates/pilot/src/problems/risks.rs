@@ -34,6 +34,10 @@ pub(super) fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Concern> {
         }
         Some(obstacle) => (service.describe(region, obstacle), show(facts)),
         None if service.has_gap(region) => return None,
+        None if facts.state.access.hosts.is_forming => (
+            "the cluster needs three coordinators".to_owned(),
+            Next::Command("baton host invite --coordinator".to_owned()),
+        ),
         None if !service.is_witness(region) => {
             (format!("{} has not confirmed a lease that can run out", facts.writer), show(facts))
         }

@@ -13,6 +13,7 @@ pub(super) use self::managed::advice_for_value;
 use super::fields::Fields;
 use super::header::{self, Kind};
 use crate::automation::{About, Automation};
+use crate::check::used_hosts::UsedHosts;
 use crate::document::Node;
 use crate::plan::Plan;
 
@@ -45,6 +46,7 @@ pub(super) fn read(
     top: &Fields<'_>,
     plan: Option<Plan>,
     request: Option<Plan>,
+    hosts: &UsedHosts,
 ) -> Option<Automation> {
     let metadata = top.get("metadata").and_then(header::metadata);
     let about =
@@ -57,7 +59,7 @@ pub(super) fn read(
         Kind::Service => {
             let is_managed = managed::KEYS.iter().any(|key| spec.node.child_node(key).is_some());
             let service =
-                if is_managed { managed::read(spec, about) } else { service::read(spec, about, plan) };
+                if is_managed { managed::read(spec, about, hosts) } else { service::read(spec, about, plan) };
             canary::add_to_service(spec, service?, request).map(Automation::Service)
         }
         _ => notification::read(spec, about, plan).map(Automation::Notification),

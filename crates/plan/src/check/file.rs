@@ -4,6 +4,7 @@ use super::field::Field;
 use super::fields::Fields;
 use super::header::{self, Kind};
 use super::report::{Diagnostics, problem};
+use super::used_hosts::{self, UsedHosts};
 use super::used_templates::UsedTemplates;
 use super::{automation, finally, spec, step_template};
 use crate::automation::Automation;
@@ -122,11 +123,13 @@ pub(super) fn read(
             UsedTemplates::of(request.as_ref().or(as_plan.as_ref()).unwrap_or(&document), catalogue)
         })
         .unwrap_or_default();
-    let mut content =
-        with_large_stack(|| read_content(&document, as_plan.as_ref(), request.as_ref(), wanted, &templates))
-            .unwrap_or_else(|message| Err(defect(message)))
-            .map_err(|problems| merge_key_problems(&document).unwrap_or(problems))
-            .map_err(|problems| add_odd_space_hints(problems, source))?;
+    let hosts = used_hosts::look_up(&document, catalogue.unwrap_or(crate::builtin()));
+    let mut content = with_large_stack(|| {
+        read_content(&document, as_plan.as_ref(), request.as_ref(), wanted, &templates, &hosts)
+    })
+    .unwrap_or_else(|message| Err(defect(message)))
+    .map_err(|problems| merge_key_problems(&document).unwrap_or(problems))
+    .map_err(|problems| add_odd_space_hints(problems, source))?;
     if let Content::Document(
         CheckedDocument::Plan(Checked { warnings, findings, .. })
         | CheckedDocument::StepTemplate { warnings, findings, .. },
@@ -182,6 +185,7 @@ fn read_content(
     request: Option<&Node>,
     wanted: &[Kind],
     templates: &UsedTemplates,
+    hosts: &UsedHosts,
 ) -> Result<Content, Vec<Problem>> {
     let report = Diagnostics::default();
     let file = Field::top(document, &report);
@@ -236,7 +240,7 @@ fn read_content(
                 request.map(|plan| read_automation_plan(plan, templates, &automation::canary::source_path));
             let ((plan, mut problems), (request, of_request)) =
                 (split_problems(plan), split_problems(request));
-            let read = automation::read(kind, &top, plan, request);
+            let read = automation::read(kind, &top, plan, request, hosts);
             problems.extend(of_request);
             problems.extend(report.finish().err().into_iter().flatten());
             if !problems.is_empty() {

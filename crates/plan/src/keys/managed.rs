@@ -8,10 +8,14 @@ const ACTION: Shape = Or(&Command, &VERB);
 
 pub(crate) static SIDE: Object = Object {
     name: "a side",
-    doc: "One server of the service.",
+    doc: "One server of the service. The name of its region alone is enough if that has one host.",
     keys: &[
         required("region", Region, "Its region. Each side has another one."),
-        required("agent", Text, "The agent on its host, which runs the commands."),
+        key(
+            "agent",
+            Text,
+            "The agent on its host, which runs the commands. Default: the only host that has joined in the region, with its address.",
+        ),
         key("host", Text, "The address at which the other sides reach it. A service with data needs it."),
         key("with", Values, "Values that replace those of the service on this side."),
         key("failover", Words(&["never"]), "With `never`, the side is only a copy, and never takes over."),
@@ -64,6 +68,16 @@ pub(crate) static COMMANDS: Object = Object {
             "prepare",
             ACTION,
             "It fails if a planned move must not begin. `baton ready` and drills call it too.",
+        ),
+        key(
+            "guard",
+            ACTION,
+            "It keeps the server from starting without its keeper. Baton calls it when `examine` has the finding `boot-guard`.",
+        ),
+        key(
+            "release",
+            ACTION,
+            "It removes Baton's settings from the server, before the service is deleted. The primary comes last.",
         ),
         key("rehearse", ACTION, "In a drill, it promotes a throwaway copy of the standby."),
         key(

@@ -24,7 +24,7 @@ pub(crate) static SERVICE_SPEC: Object = Object {
     keys: &[
         key(
             "sides",
-            Shape::List(&SIDE),
+            Shape::ListOf(&Shape::Or(&Shape::Region, &SIDE)),
             "Its servers, in order of preference. With them, Baton keeps the service serving, and derives `regions`, `active`, `limits`, `move`, `data` and `check`.",
         ),
         key(

@@ -1,6 +1,7 @@
 //! Describes commands for the audit.
 
 use crate::access::audit::{AuditedCommand, MAX_RECORDS};
+use crate::access::hosts::HostChange;
 use crate::access::state::{AccessChange, Account};
 use crate::command::Command;
 use crate::log::{AdminAction, AgentChange, Answer, Decision, Moment, Reply};
@@ -160,6 +161,7 @@ fn audited_command(command: &Command) -> Option<AuditedCommand<'_>> {
         | Command::RecordFindings { .. }
         | Command::RecordProgress { .. }
         | Command::RecordRescue { .. }
+        | Command::RecordRelease { .. }
         | Command::Steer { .. }
         | Command::RecordClients { .. }
         | Command::RecordTrace { .. }
@@ -248,6 +250,17 @@ fn access(change: &AccessChange) -> (&'static str, String) {
         AccessChange::Recognize { name, .. } => ("use administrator's certificate", name.clone()),
         AccessChange::CreateLink { link, .. } => ("create login link", link.name.clone()),
         AccessChange::UseLink { .. } => ("use login link", String::new()),
+        AccessChange::Host(change) => match &**change {
+            HostChange::Invite(_, invitation) => (
+                "invite",
+                if invitation.issuer.is_some() { "a host with a coordinator" } else { "a host" }.to_owned(),
+            ),
+            HostChange::Join(applicant) => {
+                ("join host", format!("{} in {}", applicant.host.address, applicant.host.region))
+            }
+            HostChange::Leave(name) | HostChange::Retire(name) => ("remove host", name.clone()),
+            HostChange::Formed => ("complete cluster", String::new()),
+        },
         AccessChange::Revoke { name } => ("revoke certificates", name.clone()),
     }
 }

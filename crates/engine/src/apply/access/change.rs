@@ -61,6 +61,7 @@ impl State {
             }
             AccessChange::CreateLink { digest, link } => return access.create_link(digest, link, now_ms),
             AccessChange::UseLink { digest } => return access.use_link(digest, now_ms),
+            AccessChange::Host(change) => return self.change_hosts(at, change),
             AccessChange::Revoke { name } => {
                 access.revoked.insert(name.clone(), now_ms.div_euclid(1000));
                 access.invitations.retain(|_, invitation| invitation.name != *name);

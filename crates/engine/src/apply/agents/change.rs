@@ -66,8 +66,13 @@ impl State {
                 held.join(", ")
             )));
         }
+        self.forget_agent(at, name);
+        Ok(Answer::Done)
+    }
+
+    pub(crate) fn forget_agent(&mut self, at: Moment, name: &str) {
         self.note_host(at, name);
-        let Some(agent) = self.agents.remove(name) else { return Ok(Answer::Done) };
+        let Some(agent) = self.agents.remove(name) else { return };
         let Join { instance, region, .. } = &agent.join;
         self.stop_awaiting_journals(name, region);
         for (run, steps) in agent.steps_by_run() {
@@ -83,7 +88,6 @@ impl State {
         self.finish_reconciliation(at);
         self.wake_waiting_runs(at, WakeScope::Anything);
         self.review_isolations(at);
-        Ok(Answer::Done)
     }
 
     /// Steps whose attempts the agent may still be carrying out; at most a few of them.

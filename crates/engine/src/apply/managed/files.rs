@@ -6,7 +6,7 @@ use baton_plan::service::{Service, lock_of_service};
 use baton_plan::{Automation, Plan};
 
 use crate::apply::start::Start;
-use crate::log::{Moment, Rejection, Request};
+use crate::log::{Answer, Moment, Rejection, Reply, Request};
 use crate::managed::Topology;
 use crate::plans::document::{ChangeSet, Conflict, Document, DocumentId, DocumentKind};
 use crate::plans::kind::PlanKind;
@@ -187,6 +187,9 @@ impl State {
         let mut unleased = service.clone();
         unleased.lease_ms = None;
         self.records().check_lease_change(name, Some(&unleased))?;
+        if !self.release_servers(at, name) {
+            return Ok(false);
+        }
         self.services.register_lease(at, &unleased, self.tokens, self.rules());
         if self.service(name).is_some_and(|(_, record)| record.lease().is_some()) {
             return Ok(false);
@@ -196,13 +199,43 @@ impl State {
         Ok(true)
     }
 
-    /// Deletes a managed service whose lease has ended for that purpose.
+    /// True once no side is left to release. A repeated deletion gives up the sides on which that cannot work.
+    fn release_servers(&mut self, at: Moment, name: &str) -> bool {
+        let Some(service) = self.records().managed(name).filter(|service| service.file.release.is_some())
+        else {
+            return true;
+        };
+        let left = service.record.sides.iter().filter(|(region, side)| match &service.record.unreleased {
+            None => side.status.is_some(),
+            Some(left) => left.get(*region) == Some(&None) && service.asked_agent(region).is_some(),
+        });
+        let left = left.map(|(region, _)| region.clone()).collect();
+        self.services.change_managed(at, name, None, |record| record.await_release(left));
+        self.records().managed(name).is_none_or(|service| service.due_releases().is_empty())
+    }
+
+    pub(crate) fn record_release(
+        &mut self,
+        at: Moment,
+        name: &str,
+        region: &str,
+        failure: Option<&String>,
+    ) -> Reply {
+        self.require_managed(name)?;
+        self.services.change_managed(at, name, None, |record| record.note_release(region, failure));
+        self.finish_deletion(at, name);
+        Ok(Answer::Done)
+    }
+
+    /// Continues a deletion once the servers are released, and again once the lease has ended.
     pub(crate) fn finish_deletion(&mut self, at: Moment, name: &str) {
-        if self
-            .records()
-            .managed(name)
-            .is_some_and(|service| service.file.has_data() && service.lease.is_none())
-        {
+        let is_due = self.records().managed(name).is_some_and(|service| match service.lease {
+            Some(lease) => {
+                lease.lasts_ms().is_some() && service.is_being_deleted() && service.due_releases().is_empty()
+            }
+            None => service.file.has_data(),
+        });
+        if is_due {
             let _ = self.delete_automation(at, Kind::Service, name);
         }
     }

@@ -12,7 +12,7 @@ const TRYING_MS: u64 = 60_000;
 
 impl State {
     /// The services with data whose side in a region has this agent.
-    fn services_on<'a>(
+    pub(crate) fn services_on<'a>(
         &'a self,
         agent: &'a str,
         region: &'a str,

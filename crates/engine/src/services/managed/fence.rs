@@ -32,7 +32,10 @@ impl<'a> ManagedService<'a> {
     /// The ports that the keeper of a side closes. A keeper that is not heard has none.
     pub fn protected_ports(&self, region: &str) -> impl Iterator<Item = u16> {
         let keeper = self.lease_of(region).and_then(|(lease, side)| lease.keeper(side));
-        keeper.into_iter().flat_map(|keeper| &keeper.protected).map(|address| address.port())
+        keeper
+            .into_iter()
+            .flat_map(|keeper| keeper.protected.iter().chain(&keeper.retained))
+            .map(|address| address.port())
     }
 
     /// Whether the host of a side is on, and its keeper is not heard.

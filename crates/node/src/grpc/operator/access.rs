@@ -27,7 +27,7 @@ use crate::clock::wall_ms;
 const DEFAULT_PAGE_SIZE: usize = 1000;
 
 /// The longest time for which an invitation can be used, milliseconds.
-const MAX_INVITATION_MS: u64 = 30 * 24 * 3_600_000;
+pub(super) const MAX_INVITATION_MS: u64 = 30 * 24 * 3_600_000;
 
 /// A leader that has lost its quorum must not keep people from logging in.
 const AUDIT_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(2);
@@ -187,7 +187,13 @@ impl OperatorService {
         self.sign(&request.request, &proven.name, &proven.groups, time)
     }
 
-    fn sign(&self, request: &str, name: &Name, groups: &[String], time: Duration) -> Handled<api::Enrolled> {
+    pub(super) fn sign(
+        &self,
+        request: &str,
+        name: &Name,
+        groups: &[String],
+        time: Duration,
+    ) -> Handled<api::Enrolled> {
         let credentials = self.credentials()?;
         let own = credentials.own().ok_or_else(|| Status::internal("this coordinator has no certificate"))?;
         let signed = credentials.folder().authority(&own.cluster);
@@ -323,6 +329,11 @@ fn view(access: &Access, revision: u64) -> api::AccessView {
         until_ms: invitation.until_wall_ms,
         by: invitation.by.clone(),
     });
+    let invitations = invitations.chain(access.hosts.invitations.values().map(|one| api::InvitationView {
+        name: "host".to_owned(),
+        until_ms: one.until_wall_ms,
+        by: one.by.clone(),
+    }));
     let revoked =
         access.revoked.iter().map(|(name, at_s)| api::RevokedView { name: name.clone(), at_ms: at_s * 1000 });
     api::AccessView {

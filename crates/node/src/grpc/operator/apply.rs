@@ -44,6 +44,13 @@ impl OperatorService {
         }
         let (changes, response) = in_place(|| self.prepare(&state, &request, caller))?;
         let is_needed = !request.dry_run && !changes.changed_ids().is_empty();
+        let mut automations = Vec::new();
+        for (document, _) in changes.stored.iter().filter(|_| is_needed) {
+            if let Document::Automation(automation) = document {
+                automations.push(&**automation);
+            }
+        }
+        self.require_no_rival(&automations).await?;
         let request = without_roles(request.request_id, request.operator);
         let command = Command::Apply { request, digest, changes: Box::new(changes) };
         in_place(|| command.check_size()).map_err(convert::rejected)?;

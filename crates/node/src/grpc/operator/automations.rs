@@ -92,6 +92,7 @@ impl OperatorService {
         self.require_author(caller, &automation)?;
         self.require_author_of_moves(caller, &automation)?;
         self.require_author_of_registered(caller, found, &automation.about().name)?;
+        self.require_no_rival(&[&automation]).await?;
         let request = without_roles(request_id, operator);
         let id = DocumentKind::from(found).id(&automation.about().name);
         let is_new = self.cluster.read(|state| state.source_of(&id).is_none());
@@ -492,8 +493,11 @@ pub(super) fn managed_warnings(state: &State, name: &str) -> Vec<String> {
                 "no agent `{agent}` has joined in {region}; `baton agent list` shows the agents"
             ));
         }
-        if service.file.has_data() && !service.has_keeper(region) {
-            warnings.push(format!("the host in {region} needs a keeper: {}", side.keeper_command(name)));
+        if service.file.has_data()
+            && !service.has_keeper(region)
+            && let Some(command) = state.keeper_command(name, region)
+        {
+            warnings.push(format!("the host in {region} needs a keeper: {command}"));
         }
     }
     let file = service.file;

@@ -72,8 +72,12 @@ impl OperatorService {
         caller: &Caller,
     ) -> Handled<MemberChanged> {
         self.confirm_leader().await?;
-        self.member_changed(self.cluster.promote_member(id).await, caller, AdminAction::PromoteMember(id))
-            .await
+        self.member_changed(
+            self.cluster.promote_members([id].into()).await,
+            caller,
+            AdminAction::PromoteMember(id),
+        )
+        .await
     }
 
     /// Removes a member. Its id is retired first: from then on the id can never return, and every leader finishes the
@@ -183,7 +187,7 @@ impl OperatorService {
         Ok(MemberChanged { revision })
     }
 
-    fn change_error_status(&self, error: ChangeError) -> Status {
+    pub(super) fn change_error_status(&self, error: ChangeError) -> Status {
         let text = error.to_string();
         match error {
             ChangeError::NotLeader => convert::not_leader(&self.cluster),

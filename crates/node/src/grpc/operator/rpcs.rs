@@ -184,9 +184,21 @@ rpcs! {
         Changes, Role("viewer"), handle_create_login_link with caller;
     log_in(LogInRequest) -> LogInResponse:
         Changes, Coordinator, handle_log_in;
+    list_hosts(ListHostsRequest) -> HostList:
+        Reads, Role("viewer"), handle_list_hosts;
+    invite_host(InviteHostRequest) -> InviteHostResponse:
+        Changes, RoleForAll("admin"), handle_invite_host, claims(operator);
+    retire_host(RetireHostRequest) -> HostRemoved:
+        Changes, RoleForAll("admin"), handle_retire_host, claims(operator);
+    leave_host(LeaveHostRequest) -> HostRemoved:
+        Changes, Agent, handle_leave_host with caller;
+    discover(DiscoverRequest) -> DiscoverResponse:
+        Reads, RoleForAll("admin"), handle_discover;
     // The callers of these may have no certificate, or an expired one.
     enroll(EnrollRequest) -> Enrolled:
         Changes, Nothing, handle_enroll;
+    join_host(JoinHostRequest) -> JoinHostResponse:
+        Changes, Nothing, handle_join_host;
     get_provider(GetProviderRequest) -> IdentityProvider:
         Reads, Nothing, handle_get_provider;
     renew_certificate(RenewCertificateRequest) -> Enrolled:

@@ -121,32 +121,46 @@ impl Cluster {
         })
     }
 
-    /// Gives a vote to a learner that answers and has caught up. A membership counts as soon as it is appended, so one
+    /// Gives votes to learners that answer and have caught up. A membership counts as soon as it is appended, so one
     /// without a majority could not even be taken back.
-    pub(crate) async fn promote_member(&self, id: u64) -> ChangeResult {
+    pub(crate) async fn promote_members(&self, ids: BTreeSet<u64>) -> ChangeResult {
         let _one_at_a_time = self.0.changing.lock().await;
         let membership = self.settle_membership().await?;
-        if membership.get_node(&id).is_none() || self.retired().contains(&id) {
-            return Err(not_found(id));
+        if let Some(id) =
+            ids.iter().find(|id| membership.get_node(id).is_none() || self.retired().contains(id))
+        {
+            return Err(not_found(*id));
         }
-        if is_voter(&membership, id) {
+        if ids.iter().all(|id| is_voter(&membership, *id)) {
             return Ok(());
         }
-        let voters: BTreeSet<u64> = membership.voter_ids().chain([id]).collect();
+        let voters: BTreeSet<u64> = membership.voter_ids().chain(ids.clone()).collect();
         let members = self.examine(members_where(&membership, |other| voters.contains(&other))).await;
-        if let Some(learner) = members.iter().find(|member| member.id == id && !is_able(&members, id)) {
+        if let Some(learner @ MemberView { id, .. }) =
+            members.iter().find(|member| ids.contains(&member.id) && !is_able(&members, member.id))
+        {
             return refused(format!(
                 "member {id} could not help to commit anything: {}; `baton cluster status` shows when it takes writes",
                 learner.cannot_write.as_deref().unwrap_or("it does not answer")
             ));
         }
-        require_majority(&format!("with member {id}"), voters, &members)?;
-        self.change(ChangeMembers::AddVoterIds([id].into())).await
+        let named = Vec::from_iter(ids.iter().map(u64::to_string)).join(" and ");
+        require_majority(&format!("with member {named}"), voters, &members)?;
+        self.change(ChangeMembers::AddVoterIds(ids)).await
     }
 
     /// Checks that a member can be removed without losing the quorum. If this member is to be removed, it hands over
     /// leadership first.
     pub(crate) async fn check_removable(&self, id: u64) -> ChangeResult {
+        self.check_quorum_without(id).await?;
+        if id == self.0.config.id && self.membership().get_node(&id).is_some() {
+            self.transfer(None).await?;
+            return Err(ChangeError::NotLeader);
+        }
+        Ok(())
+    }
+
+    pub(crate) async fn check_quorum_without(&self, id: u64) -> ChangeResult {
         let (membership, retired) = (self.membership(), self.retired());
         if membership.get_node(&id).is_none() {
             return if retired.contains(&id) { Ok(()) } else { Err(not_found(id)) };
@@ -159,12 +173,7 @@ impl Cluster {
             ));
         }
         let members = self.examine(members_where(&membership, |other| rest.contains(&other))).await;
-        require_majority(&format!("without member {id}"), rest, &members)?;
-        if id == self.0.config.id {
-            self.transfer(None).await?;
-            return Err(ChangeError::NotLeader);
-        }
-        Ok(())
+        require_majority(&format!("without member {id}"), rest, &members)
     }
 
     /// Hands leadership over, to one member or to the first that can take over, and waits until another leads.

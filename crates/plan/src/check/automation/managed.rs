@@ -16,6 +16,7 @@ use super::service::{self, MIN_INTERVAL_MS};
 use crate::automation::About;
 use crate::check::field::{Field, optional};
 use crate::check::fields::Fields;
+use crate::check::used_hosts::UsedHosts;
 use crate::check::values::{is_name, read_duration, read_duration_or_zero, read_keyword, read_name};
 use crate::duration::format;
 use crate::keys::{MANAGED_OBJECTIVES, SERVICE_SPEC};
@@ -36,7 +37,7 @@ const MAX_RESCUE_MS: u64 = 60_000;
 /// The margin of the lease, and an election.
 const FENCE_DELAY_MS: u64 = 3000;
 
-pub(super) fn read(spec: Field<'_>, about: Option<About>) -> Option<Service> {
+pub(super) fn read(spec: Field<'_>, about: Option<About>, hosts: &UsedHosts) -> Option<Service> {
     let fields = spec.fields(&SERVICE_SPEC)?;
     for (key, field) in DERIVED_KEYS.into_iter().filter_map(|key| Some((key, fields.get(key)?))) {
         let message = format!("{} is not allowed beside `sides`, because Baton derives it", field.name());
@@ -61,7 +62,7 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>) -> Option<Service> {
             || fields.get("commands").is_some_and(|commands| commands.node.child_node(verb).is_some())
     };
     let (has_data, is_active_active) = (has_verb("promote"), has_verb("drain") || has_verb("admit"));
-    let sides = sides::read(&fields, driver.as_ref(), has_data)?;
+    let sides = sides::read(&fields, driver.as_ref(), has_data, hosts)?;
     if is_active_active {
         check_active_active(&fields, &sides);
     }
@@ -73,6 +74,8 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>) -> Option<Service> {
         status: verbs.probe("status", &about.name)?,
         examine: verbs.probe("examine", &about.name),
         rescue: rescue(&fields, &verbs, &about.name)?,
+        guard: verbs.probe("guard", &about.name),
+        release: verbs.probe("release", &about.name),
         interval_ms: interval_ms?,
         plans: plans::generate(&about, &sides, &verbs, lease_ms),
         is_automatic: is_automatic?.unwrap_or(false),

@@ -57,7 +57,9 @@ fn observe(database: &SharedDatabase, side: usize) -> Status {
 async fn ask(member: usize, report: &Report) -> Option<Permit> {
     let channel = SimulatedNetwork.connect(&endpoint(&coordinator::address(member)).ok()?).await.ok()?;
     let reports = [(SERVICE.to_owned(), serde_json::to_string(report).ok()?)].into();
-    let response =
-        LeasesClient::new(channel).renew_leases(RenewLeasesRequest { reports, forward: false }).await.ok()?;
+    let response = LeasesClient::new(channel)
+        .renew_leases(RenewLeasesRequest { region: None, reports, forward: false })
+        .await
+        .ok()?;
     serde_json::from_str(response.get_ref().permits.get(SERVICE)?).ok()
 }

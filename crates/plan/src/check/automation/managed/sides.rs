@@ -7,6 +7,7 @@ use super::drivers::{CLIENT_LOGIN, Driver};
 use crate::check::automation::dataset::region;
 use crate::check::field::{Field, all_valid, optional};
 use crate::check::fields::Fields;
+use crate::check::used_hosts::UsedHosts;
 use crate::check::values::{invalid_name, is_name, read_flag, read_integer, read_keyword, read_scalar};
 use crate::fault::shortened;
 use crate::keys::{SERVICE_SPEC, SIDE};
@@ -37,7 +38,12 @@ const MAX_REGION_BYTES: usize = 40;
 const MAX_VALUES: usize = 64;
 const MAX_VALUE_BYTES: usize = 4096;
 
-pub(super) fn read(fields: &Fields<'_>, driver: Option<&Driver>, has_data: bool) -> Option<Vec<ManagedSide>> {
+pub(super) fn read(
+    fields: &Fields<'_>,
+    driver: Option<&Driver>,
+    has_data: bool,
+    hosts: &UsedHosts,
+) -> Option<Vec<ManagedSide>> {
     let example = "write `sides: [{region: east, agent: east-1, host: 10.0.1.7}, …]`";
     let Some(field) = fields.get("sides") else {
         fields.report("a service with these keys needs `sides`", example);
@@ -59,7 +65,7 @@ pub(super) fn read(fields: &Fields<'_>, driver: Option<&Driver>, has_data: bool)
     let mut shared: Values =
         defaults.filter_map(|param| Some((param.name.clone(), param.default.clone()?))).collect();
     shared.extend(optional(fields.get("with").map(|with| values(with, driver)))?.unwrap_or_default());
-    let mut sides = all_valid(items.iter().map(|item| side(*item, &shared, driver, has_data)))?;
+    let mut sides = all_valid(items.iter().map(|item| side(*item, &shared, driver, has_data, hosts)))?;
     for (index, (side, item)) in sides.iter().zip(&items).enumerate() {
         if index == 0 && !side.may_take_over {
             return item.refuse(
@@ -104,17 +110,41 @@ fn share_host(one: &ManagedSide, other: &ManagedSide) -> bool {
     is_same && (port == other_port || host != "localhost" && !ip.is_some_and(|ip| ip.is_loopback()))
 }
 
-fn side(field: Field<'_>, shared: &Values, driver: Option<&Driver>, has_data: bool) -> Option<ManagedSide> {
-    let fields = field.fields(&SIDE)?;
-    let region = fields.get("region").and_then(|field| match region(field)? {
+fn side(
+    field: Field<'_>,
+    shared: &Values,
+    driver: Option<&Driver>,
+    has_data: bool,
+    hosts: &UsedHosts,
+) -> Option<ManagedSide> {
+    let fields = if field.node.text().is_some() { None } else { Some(field.fields(&SIDE)?) };
+    let get =
+        |key: &str| fields.as_ref().map_or((key == "region").then_some(field), |fields| fields.get(key));
+    let region = get("region").and_then(|field| match region(field)? {
         long if long.len() > MAX_REGION_BYTES => field
             .refuse(format!("the region of a side has at most {MAX_REGION_BYTES} characters"), "shorten it"),
         region => Some(region),
     });
-    let never = optional(fields.get("failover").map(|field| read_keyword(field, &[("never", ())])));
-    let agent = fields.get("agent").and_then(|field| word(field, "the name of an agent", "._-"));
-    let host = optional(fields.get("host").map(|field| word(field, "a host name or an address", "._-:")));
-    let own = optional(fields.get("with").map(|with| values(with, driver)));
+    let never = optional(get("failover").map(|field| read_keyword(field, &[("never", ())])));
+    let (agent, address) = match get("agent") {
+        Some(field) => (word(field, "the name of an agent", "._-"), None),
+        None => hosts
+            .get(region.as_ref()?)
+            .cloned()
+            .unwrap_or_else(|| Err("the side has no `agent`".to_owned()))
+            .map_or_else(
+                |why| {
+                    field.refuse(
+                        why,
+                        "write the side as `{region: …, agent: …, host: …}`, or let its host join first",
+                    )
+                },
+                Some,
+            )
+            .map(|(agent, address)| (Some(agent), Some(address)))?,
+    };
+    let host = optional(get("host").map(|field| word(field, "a host name or an address", "._-:")));
+    let own = optional(get("with").map(|with| values(with, driver)));
     let mut values = shared.clone();
     values.extend(own?.unwrap_or_default());
     if driver.is_some() && values.get(CLIENT_LOGIN[0].0).is_some_and(String::is_empty) {
@@ -128,7 +158,8 @@ fn side(field: Field<'_>, shared: &Values, driver: Option<&Driver>, has_data: bo
             values.insert(name.to_owned(), values.get(fallback).cloned().unwrap_or_default());
         }
     }
-    if let Some((field, host)) = fields.get("host").zip(host?) {
+    values.extend(address.map(|address| ("host".to_owned(), address)));
+    if let Some((field, host)) = get("host").zip(host?) {
         if host.matches(':').count() == 1 {
             return field
                 .refuse("`host` has a port", "write the port under `with`, such as `with: {port: 5432}`");
@@ -142,7 +173,7 @@ fn side(field: Field<'_>, shared: &Values, driver: Option<&Driver>, has_data: bo
         let help =
             format!("add it to `with` of the service. {}", param.description.as_deref().unwrap_or_default());
         return field.refuse(format!("the driver needs the value `{}`", param.name), help);
-    } else if has_data && !fields.has("host") {
+    } else if has_data && !values.contains_key("host") {
         return field
             .refuse("the side has no `host`", "add `host`: the address at which the other sides reach it");
     } else if has_data && !values.contains_key("port") {

@@ -84,9 +84,19 @@ impl Verbs {
         let has = |name: &str| verbs.contains_key(name) || own.as_ref().is_some_and(|own| own.has(name));
         let is_synchronous = sides.iter().any(ManagedSide::is_synchronous);
         let has_data = is_synchronous
-            || ["promote", "follow", "examine", "export", "prepare", "rehearse", "synchronize"]
-                .into_iter()
-                .any(has);
+            || [
+                "promote",
+                "follow",
+                "examine",
+                "export",
+                "guard",
+                "release",
+                "prepare",
+                "rehearse",
+                "synchronize",
+            ]
+            .into_iter()
+            .any(has);
         let is_active_active = has("drain") || has("admit");
         let needed = match is_active_active {
             true => Vec::from(OF_ACTIVE_ACTIVE.map(|name| (name, true))),
@@ -224,7 +234,7 @@ fn as_template(name: &str, verb: &Node, sides: &[ManagedSide]) -> Node {
     if verb.child_node("timeout").is_none() {
         let timeout = match name {
             "status" => "10s",
-            "examine" | "export" | "import" => "30s",
+            "examine" | "export" | "import" | "guard" | "release" => "30s",
             "follow" | "rehearse" => "12h",
             _ => "5m",
         };
