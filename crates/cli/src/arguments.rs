@@ -11,9 +11,9 @@ pub(crate) mod region_name;
 use clap::{CommandFactory, Parser, Subcommand};
 
 use crate::commands::{
-    access, agent, apply, audit, automation, cert, cluster, completion, console, context, data, dev, drill,
-    keeper, lock, login, notification, plan, ready, region, report, resource, run, server, service, signal,
-    status, trigger,
+    access, agent, apply, audit, automation, cert, cluster, completion, console, context, data, dev,
+    discover, drill, host, init, join, keeper, leave, lock, login, notification, plan, ready, region, report,
+    resource, run, server, service, signal, status, trigger,
 };
 use crate::demo;
 use crate::failure::{Exit, Failure};
@@ -61,6 +61,25 @@ pub(crate) enum Command {
     Demo(demo::DemoArgs),
     /// Run a cluster on this machine until Ctrl-C
     Dev(dev::DevArgs),
+    /// Found a cluster on this host, and print the commands for two more
+    ///
+    /// It creates the certificates, and starts a coordinator, an agent and a keeper. Repeat it after an interruption.
+    Init(init::InitArgs),
+    /// Add this host to a cluster, with an invitation
+    ///
+    /// It starts an agent, a keeper and, if the invitation says so, a coordinator. Repeat it after an interruption.
+    Join(join::JoinArgs),
+    /// Take this host out of its cluster, and remove Baton's certificates and passwords from it
+    Leave(leave::LeaveArgs),
+    /// Find the databases on all hosts, and print a file for each
+    ///
+    /// It changes nothing. The files go to stdout, and all that is missing goes to stderr.
+    ///
+    /// Exit codes: 3 something is missing; 4 no database with a copy was found.
+    Discover(discover::DiscoverArgs),
+    /// List, invite and retire hosts, and store a password on this one
+    #[command(subcommand)]
+    Host(host::Command),
     /// Run one coordinator
     Server(server::ServerArgs),
     /// Run an agent, or manage the agents of a cluster
@@ -153,6 +172,11 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
     match command {
         Command::Demo(options) => demo::run(options).await,
         Command::Dev(arguments) => dev::run(arguments).await,
+        Command::Init(arguments) => init::run(arguments).await,
+        Command::Join(arguments) => join::run(arguments).await,
+        Command::Leave(arguments) => leave::run(arguments).await,
+        Command::Discover(arguments) => discover::run(arguments).await,
+        Command::Host(arguments) => host::run(arguments).await,
         Command::Server(arguments) => server::run(arguments).await,
         Command::Agent(arguments) => agent::run(arguments).await,
         Command::Keeper(arguments) => keeper::run(arguments).await,

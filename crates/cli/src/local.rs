@@ -4,7 +4,7 @@ pub(crate) mod certs;
 mod cluster;
 mod layout;
 mod manifest;
-mod parent_death;
+pub(crate) mod parent_death;
 mod ports;
 mod process;
 mod sides;

@@ -34,6 +34,7 @@ mod demo;
 mod drills;
 mod failure;
 mod follow;
+mod host;
 mod local;
 mod output;
 mod plans;

@@ -11,6 +11,7 @@ mod columns;
 mod data;
 mod events;
 mod forecast;
+pub(crate) mod hosts;
 mod members;
 mod moves;
 mod plans;

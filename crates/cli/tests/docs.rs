@@ -84,7 +84,7 @@ fn failing_over_postgres() {
 #[test]
 fn operating_a_cluster() {
     let mut reader = Reader::new();
-    reader.follow_section("cluster/install.md", "Start a cluster");
+    reader.follow_section("cluster/by-hand.md", "Start a cluster");
     reader.follow("cluster/members.md");
     reader.follow("cluster/rollout.md");
     reader.follow("cluster/plans/lost-regions.md");

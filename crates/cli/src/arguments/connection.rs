@@ -10,6 +10,7 @@ use clap::{ArgMatches, FromArgMatches};
 
 use crate::contexts::{Context, Contexts, identity};
 use crate::failure::Failure;
+use crate::host::layout::Layout;
 use crate::output::{prompt, suggestions};
 
 /// The default of `--timeout`.
@@ -104,11 +105,10 @@ impl Connection {
             _ => {}
         }
         let missing = || Failure::usage("no coordinator address was given").hint(SERVERS_HINT);
-        read_contexts()
-            .map_err(|_| missing())?
-            .select(self.context_name())?
-            .map(Target::of)
-            .ok_or_else(missing)
+        let contexts = read_contexts().ok();
+        let chosen = contexts.as_ref().map(|all| all.select(self.context_name())).transpose()?.flatten();
+        let of_host = || self.context_name().is_none().then(|| Layout::default().login())?.ok();
+        chosen.map(Target::of).or_else(of_host).ok_or_else(missing)
     }
 
     /// The folder of the caller's certificate.

@@ -7,11 +7,12 @@ use owo_colors::OwoColorize;
 use super::Arguments;
 
 /// The sections of `baton --help`.
-const TASKS: [(&str, &[&str]); 6] = [
+const TASKS: [(&str, &[&str]); 7] = [
     (
         "Most used",
         &["demo", "apply", "status", "console", "service show", "service move", "ready", "run show"],
     ),
+    ("Set up", &["init", "join", "discover", "host", "leave"]),
     ("Handle an outage", &["service", "run", "region"]),
     ("Write plans", &["plan", "data"]),
     ("Practise", &["dev", "drill", "report"]),

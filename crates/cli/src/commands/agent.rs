@@ -260,6 +260,9 @@ async fn change_agent(
 pub(super) fn invited_name_and_region(invited: &Invitation) -> Result<(String, String), Failure> {
     match &invited.name {
         Name::Agent { region, name } => Ok((name.clone(), region.clone())),
+        other if *other == baton_identity::joining::any_host() => {
+            Err(Failure::usage("this invitation is for a whole host").hint("use it with `baton join`"))
+        }
         other => Err(Failure::usage(format!("this invitation is for {other}, not for an agent"))
             .hint("people and programs use their invitation with `baton login`")),
     }

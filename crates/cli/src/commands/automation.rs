@@ -54,12 +54,12 @@ pub(crate) struct ShowArgs {
 #[derive(Debug, clap::Args)]
 pub(crate) struct NameArgs {
     /// The registered name
-    name: String,
+    pub(super) name: String,
     /// Reason, shown to other users
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
-    reason: String,
+    pub(super) reason: String,
     #[command(flatten)]
-    change: ChangeArgs,
+    pub(super) change: ChangeArgs,
 }
 
 pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {

@@ -219,7 +219,7 @@ fn show(dir: &Path, output: Output) -> Result<Exit, Failure> {
     Ok(Exit::Done)
 }
 
-fn parse_cluster_name(text: &str) -> Result<String, &'static str> {
+pub(super) fn parse_cluster_name(text: &str) -> Result<String, &'static str> {
     let allowed = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit() || letter == '-';
     let is_name = (1..=40).contains(&text.len())
         && text.chars().all(allowed)

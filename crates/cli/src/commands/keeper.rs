@@ -39,6 +39,12 @@ pub(crate) struct KeeperArgs {
 enum Command {
     /// Fail unless an enrolled keeper protects a service on this host; for `ExecStartPre` of the service's unit
     Check(ServiceArgs),
+    /// Print the services and ports that the keeper of this host protects
+    List {
+        /// The keeper's data directory
+        #[arg(long, value_name = "DIR", default_value = DATA_DIR)]
+        data_dir: PathBuf,
+    },
     /// Open a service on this host without a permit, until the leader or the other keeper answers
     ///
     /// If the other side serves too, there are two writers. The audit gets an entry once the leader hears this keeper.
@@ -69,9 +75,12 @@ struct StartArgs {
     #[arg(long, value_name = "R", value_parser = region_name::new, required_unless_present = "invite")]
     region: Option<String>,
     /// A TCP port of a service; repeat it for more. Without an address, it means all addresses of this host
-    #[arg(long, value_name = "SERVICE=[ADDRESS:]PORT", value_parser = parse_protected, required = true, num_args = 1.., value_delimiter = ',')]
+    #[arg(long, value_name = "SERVICE=[ADDRESS:]PORT", value_parser = parse_protected, num_args = 1.., value_delimiter = ',')]
     protect: Vec<(String, SocketAddr)>,
-    /// Stop protecting a port that an earlier --protect named
+    /// Also protect the sides of managed services on this host; that is the default without --protect
+    #[arg(long)]
+    learn: bool,
+    /// Stop protecting a port
     #[arg(long, value_name = "SERVICE=[ADDRESS:]PORT", value_parser = parse_protected)]
     forget: Vec<(String, SocketAddr)>,
     /// The address on which the other keeper's requests arrive
@@ -116,11 +125,16 @@ pub(crate) async fn run(arguments: KeeperArgs) -> Result<Exit, Failure> {
             );
             stderr::notice(&warning, Format::default());
         }
+        (Some(Command::List { data_dir }), _) => {
+            for one in keeper::list(&data_dir).map_err(refused)? {
+                one.ports.iter().try_for_each(|port| {
+                    crate::output::write(&format!("{}={}\n", one.service, port.port()))
+                })?;
+            }
+        }
         (None, Some(keeper)) => keeper.run().await?,
         (None, None) => {
-            return Err(Failure::usage(
-                "a keeper needs --region, --protect, --listen, --servers and --data-dir",
-            ));
+            return Err(Failure::usage("a keeper needs --region, --listen, --servers and --data-dir"));
         }
     }
     Ok(Exit::Done)
@@ -136,6 +150,7 @@ impl StartArgs {
             keeper::Config::new(region.or(self.region).unwrap_or_default(), self.listen, self.data_dir);
         config.servers = find_servers(self.servers, invited.as_ref(), certs.as_deref())?;
         (config.advertise, config.observe, config.certs) = (self.advertise, self.observe, certs);
+        config.learns = self.learn || self.protect.is_empty();
         for (service, address) in self.protect {
             config.protected.entry(service).or_default().push(address);
         }

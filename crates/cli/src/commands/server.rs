@@ -28,6 +28,9 @@ pub(crate) struct ServerArgs {
     /// The address to listen on
     #[arg(long, value_name = "HOST:PORT", value_parser = parse_listen_address)]
     listen: SocketAddr,
+    /// The address at which the others reach it [default: its own in --peers, or --listen]
+    #[arg(long, value_name = "HOST:PORT", value_parser = parse_address)]
+    advertise: Option<String>,
     /// Data directory; must not be shared with another process
     #[arg(long, value_name = "DIR")]
     data_dir: PathBuf,
@@ -70,13 +73,35 @@ pub(crate) struct ServerArgs {
 
 /// Values of `--distance`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum Distance {
+pub(crate) enum Distance {
     /// Round trips of up to 25 ms; a silent leader is given up after 425 ms
     Lan,
     /// One continent, round trips of up to 100 ms; a silent leader is given up after 825 ms
     Regional,
     /// Worldwide, round trips of up to 250 ms; a silent leader is given up after 1.8 s
     Wan,
+}
+
+impl Distance {
+    fn profile(self) -> Profile {
+        match self {
+            Distance::Lan => Profile::Lan,
+            Distance::Regional => Profile::Regional,
+            Distance::Wan => Profile::Wan,
+        }
+    }
+
+    /// The shortest one that has enough patience for a leader with this heartbeat.
+    pub(crate) fn for_heartbeat(heartbeat_ms: u64) -> Distance {
+        [Distance::Lan, Distance::Regional]
+            .into_iter()
+            .find(|one| one.profile().heartbeat_ms() >= heartbeat_ms)
+            .unwrap_or(Distance::Wan)
+    }
+
+    pub(crate) fn word(self) -> String {
+        self.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
+    }
 }
 
 /// Values of `--plain`.
@@ -98,11 +123,8 @@ pub(crate) async fn run(arguments: ServerArgs) -> Result<Exit, Failure> {
     let mut config = Config::new(id, region, listen, data_dir, peers.unwrap_or_default());
     (config.join, config.drills) = (join, arguments.drills);
     (config.observe, config.certs, config.plain) = (observe, certs, plain.is_some());
-    config.apply_profile(match distance {
-        Distance::Lan => Profile::Lan,
-        Distance::Regional => Profile::Regional,
-        Distance::Wan => Profile::Wan,
-    });
+    config.advertise = arguments.advertise.unwrap_or(config.advertise);
+    config.apply_profile(distance.profile());
     if let Some(file) = &file {
         config.read(file).map_err(|error| Failure::usage(error.to_string()))?;
     }

@@ -2,8 +2,11 @@
 
 mod moves;
 
+use std::time::Duration;
+
 use baton_client::view::ServiceSide;
 use clap::{Subcommand, ValueEnum};
+use tokio::time::{Instant, sleep};
 
 use super::automation::{self, NameArgs, RegisterArgs, ShowArgs};
 use crate::commands::flags::{ChangeArgs, ReadArgs, parse_non_blank};
@@ -12,6 +15,8 @@ use crate::output::{self, stderr};
 use crate::render::{Changed, ServiceSet};
 
 const KIND: &str = "service";
+const DELETE_TIMEOUT: Duration = Duration::from_secs(15);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Subcommands of `baton service`.
 #[derive(Debug, Subcommand)]
@@ -43,7 +48,9 @@ pub(crate) enum Command {
     ///
     /// For a managed service, `inactive` says that a host is off, and `active` names a primary that Baton cannot find.
     Set(SetArgs),
-    /// Delete a service and its record; the service itself is not touched
+    /// Delete a service and its record; its servers go on running
+    ///
+    /// Baton first removes its boot guards, slots and settings from the servers of a managed service.
     Delete(NameArgs),
 }
 
@@ -135,8 +142,23 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
             output::print(&Changed::of(result, text), change.output)
         }
         Command::Set(arguments) => set(arguments).await,
-        Command::Delete(arguments) => automation::change(KIND, "delete", arguments).await,
+        Command::Delete(arguments) => delete(arguments).await,
     }
+}
+
+async fn delete(NameArgs { name, reason, change }: NameArgs) -> Result<Exit, Failure> {
+    let (client, origin) = (change.connection.client()?, change.request.origin()?);
+    let changed = client.change_automation((KIND, &name), "delete", &reason, &origin).await?;
+    let deadline = Instant::now() + DELETE_TIMEOUT;
+    while let Ok(details) = client.get_service(&name, false).await {
+        if details.service.needs_person || Instant::now() >= deadline {
+            let why = details.service.problems.first().map_or("", |problem| &problem.what);
+            stderr::notice(&format!("warning: the deletion has not finished: {why}"), change.output.format);
+            break;
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+    output::print(&changed, change.output)
 }
 
 fn pause_warning(name: &str, sides: &[ServiceSide]) -> Option<String> {

@@ -6,6 +6,7 @@ use baton_client::view::Health;
 use crate::commands::cluster::status_failure;
 use crate::commands::flags::QueryArgs;
 use crate::failure::{Exit, Failure};
+use crate::host::layout::Layout;
 use crate::output;
 use crate::render::Summary;
 
@@ -25,7 +26,8 @@ pub(crate) struct StatusArgs {
 
 pub(crate) async fn run(StatusArgs { service, strict, query }: StatusArgs) -> Result<Exit, Failure> {
     let client = query.connection.client()?;
-    let cluster = client.cluster_status().await.map_err(status_failure)?;
+    let mut cluster = client.cluster_status().await.map_err(status_failure)?;
+    cluster.warnings.extend(Layout::default().root_key_warning());
     let is_stale = cluster.leader.is_none();
     let mut asking = Search::default();
     (asking.filter.limit, asking.needs_person, asking.or_question) = (MAX_ASKING_RUNS, true, true);

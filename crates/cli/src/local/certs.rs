@@ -10,7 +10,7 @@ use baton_identity::folder::{Folder, ROOT, SERVERS};
 use baton_identity::name::{ADMINISTRATORS, Name};
 
 /// The root's key. Only new coordinators need it.
-const ROOT_KEY: &str = "root-key.pem";
+pub(crate) const ROOT_KEY: &str = "root-key.pem";
 
 /// A folder with the certificates of a cluster: one folder for each coordinator, one for the first administrator, and the
 /// root with its key.
@@ -55,7 +55,7 @@ impl<'a> Certs<'a> {
         self.write_folder(folder, &root.pair(&person, &[ADMINISTRATORS.to_owned()], PERSON)?)
     }
 
-    fn root(&self) -> Result<Authority, Error> {
+    pub(crate) fn root(&self) -> Result<Authority, Error> {
         let top = Folder::at(self.dir);
         let root = CertifiedKey { certificates: top.read(ROOT)?, key: top.read(ROOT_KEY)? };
         Authority::open(&self.cluster, &root)
