@@ -23,13 +23,15 @@ from trials import (
     rebuilds,
     redis,
     rescue,
+    setup,
     sides,
+    takeover,
     traffic,
     upgrade,
 )
 from trials.trial import Trial
 
-MODULES = [managed, postgres, rebuilds, sides, redis, mysql, rescue, upgrade, traffic, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, keepers, mysql_example, patroni, copies, losses, readiness, faults, predictions]
+MODULES = [managed, postgres, rebuilds, sides, redis, mysql, rescue, upgrade, traffic, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, setup, takeover, keepers, mysql_example, patroni, copies, losses, readiness, faults, predictions]
 TRIALS: dict[str, Trial] = {name: trial for module in MODULES for name, trial in module.group.trials.items()}
 
 

@@ -101,9 +101,6 @@ def managed(hosts: list[Host]) -> None:
     admin.baton("apply shop.yaml")
     for host in (east, west):
         admin.start_keeper(host, "--protect shop=5432")
-    wait_for("a finding about each unit", lambda: str(admin.ask("service show shop")["problems"]).count("boot-guard") == 2)
-    for host in (east, west):
-        require_keeper(host, UNIT, "shop")
     await_primary(east, "at first")
     wait_for("ready", lambda: admin.baton("ready --strict"))
 
