@@ -43,7 +43,8 @@ impl Process {
     /// Whether it is this program, or Python with a script or a module of this name.
     pub(crate) fn runs(self, program: &str) -> bool {
         let name = self.name();
-        name == program
+        // A process that has ended keeps its name until its parent asks, and has no title.
+        name == program && !self.title().is_empty()
             || name.starts_with("python")
                 && self.title().split(' ').take(3).any(|word| files::name(word.as_ref()) == program)
     }
