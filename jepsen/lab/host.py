@@ -44,7 +44,7 @@ def room_for_hosts(image: Path = IMAGE) -> Iterator[None]:
 class Host:
     def __init__(self, world: World, region: str, image: Path = IMAGE) -> None:
         self.world, self.name, self.address, self.root = world, region, ADDRESS[region], ROOT / region
-        run("cp", "-a", image, self.root)
+        run("cp", "-a", image.resolve(), self.root)
         world.explanations.append(lambda: f"== {region}\n{self.journal()}")
         self.start()
 
