@@ -145,7 +145,18 @@ async fn run_with(
     let platform = platform(Notifier { events: events.clone(), failures });
     let leased_until_ns = Arc::new(AtomicU64::new(0));
     let drain = Arc::new(DrainState::default());
-    let (routes, served) = config.observe.map(|_| Routes::open(&config.data_dir)).unzip();
+    let serves_routes = config.observe.or(config.agent_check).is_some() || config.sentinel.is_some();
+    let (routes, served) = serves_routes.then(|| Routes::open(&config.data_dir)).unzip();
+    if let Some((address, routes)) = config.agent_check.zip(served.clone()) {
+        crate::routes::agent_check::serve(address, routes)
+            .await
+            .with_context(|| format!("cannot answer HAProxy on {address}; does another process use it?"))?;
+    }
+    if let Some((settings, routes)) = config.sentinel.clone().zip(served.clone()) {
+        baton_drivers::sentinel::serve(settings, Routes::directory(routes), crate::secret::read)
+            .await
+            .context("cannot answer as a sentinel")?;
+    }
     if let Some((address, routes)) = config.observe.zip(served) {
         let observation = Observation {
             platform: Arc::clone(&platform),

@@ -30,6 +30,10 @@ pub struct Config {
     pub supervisor: Vec<OsString>,
     /// The address for metrics and health checks, if any.
     pub observe: Option<SocketAddr>,
+    /// The address for HAProxy's `agent-check`, if any.
+    pub agent_check: Option<SocketAddr>,
+    /// How it answers the clients of Redis Sentinel, if it does.
+    pub sentinel: Option<baton_drivers::sentinel::Settings>,
     /// The folder with its certificate, if the cluster uses certificates.
     pub certs: Option<PathBuf>,
 }

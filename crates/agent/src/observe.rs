@@ -64,7 +64,7 @@ impl Observed for Observation {
     fn is_used(&self, side: &str, or_moving: bool) -> Option<bool> {
         self.routes
             .borrow()
-            .0
+            .sides
             .get(side)
             .map(|route| route.is_used == Some(true) || or_moving && route.is_moving)
     }

@@ -1,24 +1,42 @@
 //! Stored: append-only (see CONTRIBUTING). The answers for load balancers, which outlast the coordinators and a restart.
 
+pub(crate) mod agent_check;
+
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::{fs, io};
 
+use baton_drivers::sentinel::Directory;
 use baton_storage::codec::{self, Record};
 use baton_storage::file::write_durably;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
-/// The routes by `SERVICE/REGION`.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Routes(pub(crate) BTreeMap<String, Route>);
+/// The clients of Sentinel cannot name a limit themselves.
+const MAX_REPLICA_LAG_S: u32 = 30;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+/// The routes to all sides.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Routes {
+    /// By `SERVICE/REGION`.
+    pub(crate) sides: BTreeMap<String, Route>,
+    /// A leader keeps them up to date.
+    #[serde(skip)]
+    pub(crate) is_current: bool,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Route {
     /// `None` if that is undecided.
     pub(crate) is_used: Option<bool>,
     /// A run that changes this side is under way.
     pub(crate) is_moving: bool,
+    /// For a copy at which clients can read. It changes too often to be stored.
+    #[serde(skip)]
+    pub(crate) lag_s: Option<u32>,
+    /// The values of a side of Redis. They have a file of their own, so that a released agent can read the routes.
+    #[serde(skip)]
+    pub(crate) redis: BTreeMap<String, String>,
 }
 
 impl Record for Routes {
@@ -29,13 +47,49 @@ impl Record for Routes {
 impl Routes {
     /// Takes what the leader says. An undecided side keeps its answer.
     pub(crate) fn update(&mut self, news: Routes, is_complete: bool) {
+        self.is_current = news.is_current;
         if is_complete {
-            self.0.retain(|side, _| news.0.contains_key(side));
+            self.sides.retain(|side, _| news.sides.contains_key(side));
         }
-        for (side, route) in news.0 {
-            let is_used = route.is_used.or_else(|| self.0.get(&side)?.is_used);
-            self.0.insert(side, Route { is_used, ..route });
+        for (side, route) in news.sides {
+            let is_used = route.is_used.or_else(|| self.sides.get(&side)?.is_used);
+            self.sides.insert(side, Route { is_used, ..route });
         }
+    }
+
+    fn redis_sides(&self) -> impl Iterator<Item = (&str, &Route)> {
+        self.sides
+            .iter()
+            .filter(|(_, route)| !route.redis.is_empty())
+            .map(|(side, route)| (side.as_str(), route))
+    }
+
+    /// The services of Redis in these routes, now and after each change.
+    pub(crate) fn directory(mut routes: watch::Receiver<Routes>) -> watch::Receiver<Directory> {
+        let (sender, receiver) = watch::channel(Directory::default());
+        routes.mark_changed();
+        tokio::spawn(async move {
+            while routes.changed().await.is_ok() {
+                let routes = routes.borrow_and_update();
+                let entry = |(side, route): (&str, &Route)| {
+                    Some((side.split_once('/')?.0.to_owned(), route.redis.clone()))
+                };
+                sender.send_replace(Directory {
+                    primaries: routes
+                        .redis_sides()
+                        .filter(|(_, route)| route.is_used == Some(true))
+                        .filter_map(entry)
+                        .collect(),
+                    copies: routes
+                        .redis_sides()
+                        .filter(|(_, route)| route.lag_s.is_some_and(|lag_s| lag_s < MAX_REPLICA_LAG_S))
+                        .filter_map(entry)
+                        .collect(),
+                    is_current: routes.is_current,
+                });
+            }
+        });
+        receiver
     }
 
     /// Reads the stored routes. What is sent to the first half reaches the second once it is stored, so that a restart
@@ -43,22 +97,39 @@ impl Routes {
     pub(crate) fn open(data_dir: &Path) -> (watch::Sender<Routes>, watch::Receiver<Routes>) {
         let path = data_dir.join("routes");
         let read = fs::read(&path).and_then(|bytes| codec::decode(&bytes).map_err(io::Error::other));
-        let routes: Routes = read.unwrap_or_else(|error| {
+        let mut routes: Routes = read.unwrap_or_else(|error| {
             if error.kind() != io::ErrorKind::NotFound {
                 tracing::error!(%error, "the answers for balancers cannot be read, so no side is used until a leader names one");
             }
             Routes::default()
         });
+        let of_redis = path.with_extension("redis");
+        let mut values: BTreeMap<String, _> =
+            serde_json::from_slice(&fs::read(&of_redis).unwrap_or_default()).unwrap_or_default();
+        routes
+            .sides
+            .iter_mut()
+            .for_each(|(side, route)| route.redis = values.remove(side).unwrap_or_default());
+        let mut written = [Vec::new(), Vec::new()];
         let (sender, mut received) = watch::channel(routes.clone());
         let (stored, served) = watch::channel(routes);
         tokio::spawn(async move {
             while received.changed().await.is_ok() {
                 let routes = received.borrow_and_update().clone();
-                let (path, bytes) = (path.clone(), codec::encode(&routes));
-                if let Ok(Err(error)) =
-                    tokio::task::spawn_blocking(move || write_durably(&path, &bytes)).await
-                {
-                    tracing::error!(%error, "the answers for balancers cannot be stored, so a restart would bring older ones back");
+                let values =
+                    BTreeMap::from_iter(routes.redis_sides().map(|(side, route)| (side, &route.redis)));
+                let files = [
+                    (of_redis.clone(), serde_json::to_vec(&values).unwrap_or_default()),
+                    (path.clone(), codec::encode(&routes)),
+                ];
+                for ((path, bytes), last) in files.into_iter().zip(&mut written) {
+                    if bytes != *last
+                        && let Ok(result) =
+                            tokio::task::spawn_blocking(move || write_durably(&path, &bytes).map(|()| bytes))
+                                .await
+                    {
+                        *last = result.inspect_err(|error| tracing::error!(%error, "the answers for balancers cannot be stored, so a restart would bring older ones back")).unwrap_or_default();
+                    }
                 }
                 stored.send_replace(routes);
             }
@@ -72,9 +143,8 @@ mod tests {
     use super::*;
 
     fn routes(sides: &[(&str, Option<bool>)]) -> Routes {
-        Routes(
-            sides.iter().map(|&(side, is_used)| (side.into(), Route { is_used, is_moving: false })).collect(),
-        )
+        let sides = sides.iter().map(|&(side, is_used)| (side.into(), Route { is_used, ..Route::default() }));
+        Routes { sides: sides.collect(), is_current: false }
     }
 
     #[test]

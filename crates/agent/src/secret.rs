@@ -197,7 +197,7 @@ fn fill_secrets(value: Value, values: &BTreeMap<String, String>) -> Value {
     }
 }
 
-fn read(place: &str) -> Result<String, String> {
+pub(crate) fn read(place: &str) -> Result<String, String> {
     let cannot = |why: String| format!("the secret {place} cannot be read on the agent: {why}");
     let value = match place.split_once(':') {
         Some(("env", name)) => std::env::var(name).map_err(|error| cannot(error.to_string()))?,

@@ -154,6 +154,9 @@ pub(crate) async fn run(
             never = leader_search.keep_connections_open() => match never {},
         };
         leader_search.learn(servers);
+        if let Some(routes) = &identity.routes {
+            routes.send_modify(|routes| routes.is_current = false);
+        }
         match ended {
             SessionEnd::Lost(why) => tracing::info!(why, "the session ended; looking for the leader"),
             SessionEnd::Refused(reason) => pause_after_refusal(reason).await,

@@ -127,6 +127,7 @@ fn service(file: api::AutomationView) -> Option<Service> {
         is_handled: wire.is_handled,
         offers: view(wire.offers),
         work: view(wire.work),
+        poolers: view(wire.poolers),
         needs: wire.needs,
         can_move: wire.can_move,
         sides: view(wire.sides),

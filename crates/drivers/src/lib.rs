@@ -15,6 +15,7 @@
 //! | What do `export` and `import` get and give? | `rescue` |
 //! | How does an agent send the canary of a driver? | `canary` |
 //! | Which servers does `baton discover` find? | `discovery` |
+//! | How do clients find the primary? | `pgbouncer`, `sentinel` |
 //! | What does each driver do? | `postgres`, `redis`, `mysql`, `haproxy` |
 
 mod call;
@@ -30,11 +31,13 @@ mod host;
 mod lineage;
 mod mysql;
 pub mod net;
+mod pgbouncer;
 mod postgres;
 mod progress;
 mod redis;
 mod rescue;
 mod runtime;
+pub mod sentinel;
 
 use std::process::ExitCode;
 
@@ -44,6 +47,7 @@ pub use self::host::boot_guard;
 pub fn run(driver: &str, verb: &str) -> ExitCode {
     exit::exit_code(match driver {
         "host" if verb == "discover" => call::perform(|values| discovery::perform(&values)),
+        "pgbouncer" => call::perform(|values| Ok(pgbouncer::perform(verb, &values))),
         "postgres" => call::perform(|values| postgres::perform(verb, values)),
         _ if verb == "canary" => call::perform(|values| canary::perform(driver, values)),
         "redis" => call::perform(|values| redis::perform(verb, values)),

@@ -328,6 +328,7 @@ impl State {
             Command::RecordProgress { service, token, report } => {
                 self.record_progress(at, service, *token, report)
             }
+            Command::RecordPooler { service, index, state } => self.record_pooler(at, service, *index, state),
             Command::RecordRelease { service, region, failure } => {
                 self.record_release(at, service, region, failure.as_ref())
             }

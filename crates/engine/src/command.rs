@@ -596,4 +596,13 @@ pub enum Command {
         /// Why it has failed.
         failure: Option<String>,
     },
+    /// The state of a pooler has changed.
+    RecordPooler {
+        /// The service.
+        service: String,
+        /// The pooler's place in the file.
+        index: usize,
+        /// Its new state.
+        state: crate::managed::PoolerState,
+    },
 }

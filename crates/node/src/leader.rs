@@ -16,6 +16,7 @@ pub(crate) mod keepers;
 mod measurements;
 mod objectives;
 mod pilot;
+mod poolers;
 mod preference;
 pub(crate) mod propose;
 pub(crate) mod questions;

@@ -13,6 +13,7 @@
 //! | What is wrong, and when does that call a person? | `problems`; `handwritten` for services with plans of their own |
 //! | When is `examine` asked? What do its findings mean for the health? | `examination` |
 //! | When does a copy get the log from the writer's disk? | `rescue` |
+//! | When does a pooler hold its clients? | `poolers` |
 //! | What can a person do now? Is waiting better? | `offers` |
 //! | What is Baton doing for a service? | `work` |
 //! | Which side of an active-active service gets traffic? | `traffic` |
@@ -28,6 +29,7 @@ mod handwritten;
 mod health;
 mod needs;
 mod offers;
+mod poolers;
 mod problems;
 mod rescue;
 mod runs;
@@ -48,6 +50,7 @@ pub use crate::examination::{due_examinations, notes};
 use crate::facts::Facts;
 use crate::health::Judged;
 pub use crate::offers::offers;
+pub use crate::poolers::{PoolerOrder, pooler_order};
 pub use crate::rescue::{copy_to_rescue, due_transfer};
 pub use crate::table::{ROWS, Row};
 pub use crate::traffic::{TRAFFIC_ROWS, risks_of_draining};

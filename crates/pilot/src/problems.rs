@@ -13,7 +13,7 @@ use crate::concern::{Concern, concern};
 use crate::condition::Condition;
 use crate::facts::Facts;
 use crate::verdict::Why;
-use crate::{examination, traffic};
+use crate::{examination, poolers, traffic};
 
 /// The most urgent first. `why` is the reason of the table's ruling for the service.
 pub(crate) fn find<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
@@ -71,6 +71,7 @@ fn of_servers<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
     all.extend(of_sides(facts, facts.regions(), verbs::failing_verb));
     if facts.condition.is_open() {
         all.extend(risks::false_claim(facts));
+        all.extend(poolers::concerns(facts));
         all.extend(examination::concerns(facts));
         all.extend(of_sides(facts, facts.others(), risks::no_successor));
         all.extend(risks::while_serving(facts));

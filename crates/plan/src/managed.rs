@@ -72,6 +72,9 @@ pub struct Managed {
     /// The verb `release`. It has the parameters of `status`.
     #[serde(with = "since_7")]
     pub release: Option<Probe>,
+    /// The PgBouncers that Baton points at the primary.
+    #[serde(with = "since_7")]
+    pub poolers: Vec<Pooler>,
 }
 
 /// The verbs of a rescue, and its time. Both verbs have the parameters of `status`, and those named `RESCUE_…`.
@@ -84,6 +87,20 @@ pub struct RescueSettings {
     pub import: Probe,
     /// How long a promotion waits for them, in milliseconds.
     pub budget_ms: u64,
+}
+
+/// One process of PgBouncer.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Pooler {
+    /// The agent on its host.
+    pub agent: String,
+    /// Its port.
+    pub port: u16,
+    /// The directory of its Unix socket.
+    pub socket: String,
+    /// The included file with the databases of the service.
+    pub file: String,
 }
 
 /// One server of a managed service.
@@ -259,6 +276,13 @@ impl Managed {
         self.rpo_ms.is_some()
     }
 
+    /// Whether it has the driver `redis`. A stored service does not name its driver, but it has all of the driver's values.
+    pub fn is_redis(&self) -> bool {
+        self.sides.iter().all(|side| {
+            ["config", "socket", "tls-cert", "client-user"].iter().all(|name| side.values.contains_key(*name))
+        })
+    }
+
     /// Whether all of its sides should serve.
     pub fn is_active_active(&self) -> bool {
         self.has_plan(Job::Drain)
@@ -266,7 +290,11 @@ impl Managed {
 
     /// Whether it has verbs that came with release 0.7.
     pub fn has_verbs_of_0_7(&self) -> bool {
-        self.examine.is_some() || self.rescue.is_some() || self.guard.is_some() || self.release.is_some()
+        self.examine.is_some()
+            || self.rescue.is_some()
+            || self.guard.is_some()
+            || self.release.is_some()
+            || !self.poolers.is_empty()
     }
 
     /// Whether it was registered with the driver `postgres` of release 0.6, the only one with these values and no `examine`.

@@ -335,6 +335,8 @@ changes! {
     FINDINGS = 7 => records_findings;
     /// Hosts can join and leave as a whole, and a service releases its servers before it is deleted.
     HOSTS = 7 => has_hosts;
+    /// A planned move holds the poolers of its service.
+    POOLERS = 7 => holds_poolers;
     /// Verbs can report their progress, and a promotion that stands still can be ended.
     PROGRESS = 7 => records_progress;
     /// A pause returns if the primary has another database afterwards.

@@ -137,9 +137,11 @@ pub(crate) fn from_wire(message: ToAgent) -> Result<FromLeader, String> {
         Down::ReadOutput(question) => return Ok(FromLeader::ReadOutput(question)),
         Down::LogRequest(request) => return Ok(FromLeader::LogRequest(request)),
         Down::Routes(wire::Routes { is_complete, sides }) => {
-            let convert = |(side, wire::Route { is_used, is_moving })| (side, Route { is_used, is_moving });
+            let convert = |(side, wire::Route { is_used, is_moving, lag_s, redis })| {
+                (side, Route { is_used, is_moving, lag_s, redis })
+            };
             return Ok(FromLeader::Routes {
-                news: Routes(sides.into_iter().map(convert).collect()),
+                news: Routes { sides: sides.into_iter().map(convert).collect(), is_current: true },
                 is_complete,
             });
         }

@@ -38,6 +38,8 @@ fn agent(name: &str, servers: &str, data_dir: &str, supervisor: Vec<OsString>) -
         secrets: Vec::new(),
         faults: Vec::new(),
         supervisor,
+        agent_check: None,
+        sentinel: None,
         observe: None,
         certs: None,
     };

@@ -146,6 +146,24 @@ struct StartArgs {
     /// Serve /metrics, /livez, /readyz and /services on this address
     #[arg(long, value_name = "HOST:PORT", value_parser = parse_listen_address)]
     observe: Option<SocketAddr>,
+    /// Answer HAProxy's agent-check on this address
+    #[arg(long, value_name = "HOST:PORT", value_parser = parse_listen_address)]
+    agent_check: Option<SocketAddr>,
+    /// Answer the clients of Redis Sentinel on this address
+    #[arg(long, value_name = "HOST:PORT", value_parser = parse_listen_address)]
+    sentinel: Option<SocketAddr>,
+    /// Where the password of these clients is [default: they need none]
+    #[arg(long, value_name = "env:NAME|file:PATH", requires = "sentinel")]
+    sentinel_password: Option<String>,
+    /// A PEM file with a certificate; these clients must then use TLS
+    #[arg(long, value_name = "FILE", requires = "sentinel")]
+    sentinel_cert: Option<PathBuf>,
+    /// A PEM file with its key [default: the same file]
+    #[arg(long, value_name = "FILE", requires = "sentinel_cert")]
+    sentinel_key: Option<PathBuf>,
+    /// The names under which these clients know services, if those are others
+    #[arg(long, value_name = "NAME=SERVICE,…", value_parser = parse_labels, requires = "sentinel")]
+    sentinel_names: Option<BTreeMap<String, String>>,
     /// On shutdown, take no new steps and wait up to this long for the running ones
     ///
     /// Use this in containers, where stopping the container also kills its steps. Elsewhere, steps keep running without
@@ -287,6 +305,14 @@ impl StartArgs {
         };
         let certs = self.certs.or_else(|| invited.map(|_| self.data_dir.join("certs")));
         let servers = find_servers(self.servers, invited, certs.as_deref())?;
+        if self
+            .sentinel_password
+            .as_ref()
+            .is_some_and(|place| !place.starts_with("env:") && !place.starts_with("file:"))
+        {
+            return Err(Failure::usage("--sentinel-password takes the place of the password")
+                .hint("write env:NAME or file:PATH"));
+        }
         let mut labels = settings.labels;
         labels.extend(self.labels.unwrap_or_default());
         Ok(baton_agent::Config {
@@ -300,12 +326,20 @@ impl StartArgs {
                 .secrets
                 .iter()
                 .chain(&self.secrets)
+                .chain(self.sentinel_password.iter().filter(|place| place.starts_with("env:")))
                 .map(|entry| secret_name(entry))
                 .collect::<Result<_, _>>()?,
             faults: self.faults.unwrap_or(settings.faults),
             // This is the running program, even after an upgrade has replaced or removed its file.
             supervisor: vec!["/proc/self/exe".into(), "supervise".into()],
             observe: self.observe,
+            agent_check: self.agent_check,
+            sentinel: self.sentinel.map(|listen| baton_drivers::sentinel::Settings {
+                listen,
+                password: self.sentinel_password,
+                tls: self.sentinel_cert.map(|cert| (cert.clone(), self.sentinel_key.unwrap_or(cert))),
+                aliases: self.sentinel_names.unwrap_or_default(),
+            }),
             certs,
         })
     }

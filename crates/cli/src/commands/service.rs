@@ -1,5 +1,6 @@
 //! `baton service …`: services, and where they are active.
 
+mod connect;
 mod moves;
 
 use std::time::Duration;
@@ -29,6 +30,8 @@ pub(crate) enum Command {
     List(ReadArgs),
     /// Show the sides, problems, outages and file of a service
     Show(ShowArgs),
+    /// Print how clients reach a managed service: a connection string, or the lines for a pooler or a balancer
+    Connect(connect::ConnectArgs),
     /// Move services to another region, each after those that it needs
     ///
     /// Each service gets a run of its `move` or `join` plan. Repeating the command starts no move twice.
@@ -113,6 +116,7 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
         Command::Show(ShowArgs { name, query }) => {
             output::print(&query.connection.client()?.get_service(&name, false).await?, query.output)
         }
+        Command::Connect(arguments) => connect::run(arguments).await,
         Command::Move(arguments) => moves::run(arguments).await,
         Command::Pause(PauseArgs { name, reason, change }) => {
             let (client, origin) = (change.connection.client()?, change.request.origin()?);

@@ -45,6 +45,8 @@ pub(crate) fn spawn(
         secrets: Vec::new(),
         faults: Vec::new(),
         supervisor: Vec::new(),
+        agent_check: None,
+        sentinel: None,
         observe: None,
         certs: None,
     };

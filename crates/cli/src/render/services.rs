@@ -58,6 +58,12 @@ impl Data for ServiceDetails {
                 )),
             ),
             ("needs:", list(&service.needs)),
+            (
+                "poolers:",
+                list(&Vec::from_iter(
+                    service.poolers.iter().map(|one| format!("{}:{} {}", one.agent, one.port, one.summary)),
+                )),
+            ),
             ("canary:", format_canary(service)),
             (
                 "available:",

@@ -56,6 +56,8 @@ pub struct Service {
     /// Its sides in the order of its file, if Baton manages it.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub sides: Vec<ServiceSide>,
+    /// The PgBouncers in front of it.
+    pub poolers: Vec<Pooler>,
     /// The results of its canary.
     pub canary: Vec<CanaryResult>,
     /// For how long it was down in the last 30 days.
@@ -158,6 +160,20 @@ pub struct ServiceWork {
     pub run: String,
     /// Its purpose, such as `makes west the primary`.
     pub purpose: String,
+}
+
+/// A PgBouncer that Baton points at the primary.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct Pooler {
+    /// The agent on its host.
+    pub agent: String,
+    /// Its port.
+    pub port: u32,
+    /// `pointed`, `draining`, `held`, `failed` or `unknown`.
+    pub state: String,
+    /// The same for people.
+    pub summary: String,
 }
 
 /// The lease by which only one side of a service answers clients.

@@ -84,6 +84,7 @@ impl Data {
             sides::render(service),
             outages::render(service),
             decisions::render(service, forms),
+            render_poolers(service),
             self.render_needs(),
             render_recoveries(service),
             Card::new("file", "File").render(
@@ -134,6 +135,17 @@ impl Data {
         let rows = self.needs.iter().map(|need| [service_link(&need.name), html! { (health_badge(need)) }]);
         Card::new("needs", "Needs").render(table([Text("Service"), Text("Health")], rows))
     }
+}
+
+fn render_poolers(service: &Service) -> Part {
+    if service.poolers.is_empty() {
+        return Part::new("poolers", html! { div id="poolers" {} });
+    }
+    let rows = service
+        .poolers
+        .iter()
+        .map(|one| [html! { b { (one.agent) ":" (one.port) } }, html! { (one.summary) }]);
+    Card::new("poolers", "Poolers").render(table([Text("Pooler"), Text("State")], rows))
 }
 
 /// The recorded readiness for the loss of each region in which it is active.

@@ -74,7 +74,7 @@ pub(crate) fn touch(path: &Path) -> Result<()> {
     sync_parent(path)
 }
 
-/// Replaces a file in one step. It keeps its mode, and a link to it stays one.
+/// Replaces a file in one step. It keeps its mode and its owner, and a link to it stays one.
 pub(crate) fn write(path: &Path, bytes: &[u8]) -> Result<()> {
     let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
     let draft = path.with_file_name("baton.draft");
@@ -83,6 +83,10 @@ pub(crate) fn write(path: &Path, bytes: &[u8]) -> Result<()> {
         file.set_permissions(
             fs::metadata(&path).map_or(Permissions::from_mode(0o600), |old| old.permissions()),
         )?;
+        if let Ok(old) = fs::metadata(&path) {
+            // Only root can give a file away.
+            _ = std::os::unix::fs::fchown(&file, Some(old.uid()), Some(old.gid()));
+        }
         file.write_all(bytes)?;
         file.sync_all()
     };

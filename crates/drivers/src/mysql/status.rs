@@ -18,6 +18,10 @@ use crate::host::daemon::Daemon;
 use crate::host::files;
 use crate::lineage;
 
+/// The transaction that the applier works on, or its last one if it is stopped.
+const UNAPPLIED: &str = "SELECT COALESCE(TIMESTAMPDIFF(SECOND, COALESCE(MIN(IF(applying_transaction <> '', applying_transaction_immediate_commit_timestamp, NULL)), \
+    MAX(IF(service_state = 'OFF', last_applied_transaction_immediate_commit_timestamp, NULL))), NOW(6)), 0) \
+    FROM performance_schema.replication_applier_status_by_worker WHERE channel_name = ''";
 const RESCUABLE: &str =
     "CASE WHEN @@binlog_encryption THEN 'none' WHEN @@sync_binlog <> 1 THEN 'most' ELSE 'all' END";
 
@@ -107,6 +111,7 @@ fn of_standby(side: &Side, session: &mut Session, state: &mut State, kept: Promo
         && !state.has_forgotten()
         && SemiSync::read(session)?.suits_copy(&side.values);
     outputs.push(("follows", follows.to_string()));
+    outputs.push(("unapplied", session.column(UNAPPLIED)?.concat()));
     outputs.extend(backup.map(|id| {
         (
             "warning",

@@ -7,11 +7,13 @@ use std::task::{Context, Poll, ready};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::UnixStream;
-use tokio_postgres::Error;
+use tokio_postgres::config::SslMode;
 use tokio_postgres::tls::{ChannelBinding, TlsConnect, TlsStream};
+use tokio_postgres::{Config, Error, SimpleQueryMessage};
 
 use super::tls::{self, Tls};
 use super::{Stream, connect_tcp};
+use crate::fields::Fields;
 
 /// Connects to a server. A host that begins with `/` or `@` is the directory of its Unix socket.
 pub async fn open_stream(host: &str, port: u16) -> io::Result<Stream> {
@@ -21,6 +23,35 @@ pub async fn open_stream(host: &str, port: u16) -> io::Result<Stream> {
         None => return connect_tcp(host, port).await,
     };
     Ok(Box::new(UnixStream::connect(format!("{directory}/.s.PGSQL.{port}")).await?))
+}
+
+/// Sends one command to the console of PgBouncer, which needs no password from its own user.
+pub(crate) async fn ask_pgbouncer(socket: &str, port: u16, command: &str) -> anyhow::Result<Vec<Fields>> {
+    let failed = |error: Error| anyhow::Error::msg(describe_error(&error));
+    let stream = open_stream(socket, port).await?;
+    let plain = Encryption { tls: Tls::default(), host: String::new() };
+    let (client, connection) = Config::new()
+        .user("pgbouncer")
+        .dbname("pgbouncer")
+        .ssl_mode(SslMode::Disable)
+        .connect_raw(stream, plain)
+        .await
+        .map_err(failed)?;
+    let answer = tokio::select! {
+        answer = client.simple_query(command) => answer.map_err(failed)?,
+        Err(error) = connection => return Err(failed(error)),
+    };
+    let rows = answer.iter().filter_map(|message| {
+        let SimpleQueryMessage::Row(row) = message else { return None };
+        Some(Fields(
+            row.columns()
+                .iter()
+                .enumerate()
+                .map(|(at, column)| (column.name().to_owned(), row.get(at).unwrap_or_default().to_owned()))
+                .collect(),
+        ))
+    });
+    Ok(rows.collect())
 }
 
 /// The server's own message, or else the client's error with its cause.

@@ -27,6 +27,7 @@ pub(super) struct Answer {
     /// What a standby has replayed, or a primary has flushed.
     pub(super) applied: u64,
     received: Option<u64>,
+    unapplied_s: Option<u64>,
     /// A standby may be on a later one.
     pub(super) timeline: u32,
     pub(super) source: Option<Source>,
@@ -181,6 +182,7 @@ fn of_running(side: &Side, session: &Session) -> Result<Outputs> {
     outputs.extend((answer.flushes_late == Some(true)).then(|| ("rescuable", "most".to_owned())));
     if answer.is_standby {
         outputs.extend(answer.followed(side).map(|host| ("follows", host)));
+        outputs.extend(answer.unapplied_s.map(|seconds| ("unapplied", seconds.to_string())));
     } else if !answer.awaited.is_empty() {
         outputs.extend(Waiting::of(session)?.outputs(side, &answer.awaited));
     } else if answer.has_awaited || side.values.has("synchronous") {

@@ -1,5 +1,6 @@
 //! A connection to Redis, which carries one request at a time.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use redis::{Cmd, FromRedisValue, RedisError, Value};
@@ -54,6 +55,18 @@ impl Connection {
         let mut answer = BufReader::new(&mut self.0);
         answer.fill_buf().await?;
         Ok(redis::parse_redis_value_async(&mut Default::default(), &mut answer).await?.extract_error()?)
+    }
+
+    /// Whether a server takes writes, as a client with the values of its side finds it. Any user may send `HELLO`.
+    pub(crate) async fn finds_primary(side: &BTreeMap<String, String>, password: &str) -> Option<bool> {
+        let values = Values::of(
+            &Vec::from_iter(side.iter().map(|(name, value)| (name.as_str(), value.as_str()))),
+            (PASSWORD, password),
+        );
+        let mut connection =
+            Connection::by_tcp(&values, &values.address().ok()?, values.get("client-user")).await.ok()?;
+        let facts: BTreeMap<String, Value> = connection.ask(&["HELLO", "2"]).await.ok()?;
+        Some(*facts.get("role")? == Value::BulkString(b"master".into()))
     }
 
     /// The request of the canary.

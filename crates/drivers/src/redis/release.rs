@@ -1,7 +1,6 @@
 //! The verb `release`: the server starts in its present role again.
 
 use std::fs;
-use std::os::unix::fs::{MetadataExt, chown};
 
 use anyhow::{Context, Result};
 
@@ -9,6 +8,7 @@ use super::config::GUARD;
 use super::session::Session;
 use super::side::{COMMENT, FOLLOW_NOBODY, Side};
 use crate::host::daemon::Daemon;
+use crate::host::owner::as_owner_of;
 use crate::host::{boot_guard, files};
 
 pub(super) fn release(side: &Side) -> Result<()> {
@@ -23,14 +23,14 @@ pub(super) fn release(side: &Side) -> Result<()> {
         false => FOLLOW_NOBODY[1..].join(" "),
     };
     let (config, guard) = (&side.config, side.config.with_added_extension(GUARD));
-    let (old, owner) = (files::read(config)?.unwrap_or_default(), fs::metadata(config)?);
+    let old = files::read(config)?.unwrap_or_default();
     if side.is_guarded() || guard.exists() {
         let new = with_source(&old, &guard.to_string_lossy(), &source);
         // An agent that is not root may be allowed to write only to the file itself.
-        files::write(config, new.as_bytes())
+        as_owner_of(&config.with_file_name(""), || files::write(config, new.as_bytes()))
             .or_else(|_| fs::write(config, &new))
             .with_context(|| format!("cannot write {}", config.display()))?;
-        _ = chown(config, Some(owner.uid()), Some(owner.gid()));
+
         files::unlink(&guard)?;
     }
     if let Some(session) = session.as_mut().filter(|_| info.get("role") == "slave") {

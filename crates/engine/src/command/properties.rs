@@ -118,6 +118,7 @@ impl Command {
             RecordStatus { .. } | Steer { .. } => (MANAGED_SERVICES, SMALL, None, All, false),
             RecordFindings { .. } => (FINDINGS, OUTPUTS, None, All, false),
             RecordProgress { .. } => (PROGRESS, SMALL, None, All, false),
+            RecordPooler { .. } => (POOLERS, SMALL, None, All, false),
             RecordRelease { .. } => (HOSTS, SMALL, None, All, false),
             RecordRescue { .. } => (RESCUE, SMALL, None, All, false),
             RecordClients { .. } | RecordTrace { .. } => (CANARIES, OUTPUTS, None, All, false),

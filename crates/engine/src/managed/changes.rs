@@ -6,6 +6,7 @@ use baton_plan::since::Rules;
 use crate::log::{AgentInstance, Stamp};
 use crate::managed::history::History;
 use crate::managed::orders::{Health, Report};
+use crate::managed::pooler::PoolerState;
 use crate::managed::rescue::Rescue;
 use crate::managed::state::{
     EndedTask, Examination, ManagedState, Page, Pause, Promotion, Relation, SideState, Task,
@@ -17,7 +18,7 @@ const MAX_JOURNALS: usize = 64;
 impl ManagedState {
     /// Follows a new file. Its verbs may differ, so all sides are asked again, and failed runs get another chance.
     pub(crate) fn register(&mut self, file: &Managed, now_ms: u64) {
-        self.unreleased = None;
+        (self.unreleased, self.poolers) = Default::default();
         self.sides.retain(|region, _| file.side(region).is_some());
         // A side that joins later may follow a server that has left.
         let relation = if self.writer.is_some() { Relation::Former } else { Relation::Stale };
@@ -40,6 +41,10 @@ impl ManagedState {
             region.to_owned(),
             SideState { relation: Relation::Unchecked, changed_ms: now_ms, ..SideState::default() },
         );
+    }
+
+    pub(crate) fn note_pooler(&mut self, index: usize, state: PoolerState) {
+        self.poolers.insert(index, state);
     }
 
     pub(crate) fn await_release(&mut self, regions: Vec<String>) {

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::log::{AgentInstance, Stamp};
 use crate::managed::history::History;
 use crate::managed::orders::{Health, Question};
+use crate::managed::pooler::PoolerState;
 use crate::managed::progress::Progress;
 use crate::managed::share::Share;
 use crate::managed::status::Status;
@@ -65,6 +66,9 @@ pub struct ManagedState {
     /// While it is being deleted: the sides on which `release` has not succeeded, each with its last failure.
     #[serde(with = "since_7")]
     pub unreleased: Option<BTreeMap<String, Option<String>>>,
+    /// By their place in the file.
+    #[serde(with = "since_7")]
+    pub poolers: BTreeMap<usize, PoolerState>,
 }
 
 /// A person's pause.

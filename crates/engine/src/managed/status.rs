@@ -42,6 +42,9 @@ pub struct Status {
     /// How many of its acknowledged writes `export` would find after a crash.
     #[serde(with = "since_7")]
     pub rescuable: Rescuable,
+    /// The age of the oldest write that a copy has received and does not show yet, in seconds.
+    #[serde(with = "since_7")]
+    pub unapplied_s: u32,
 }
 
 /// How many of its acknowledged writes a primary has in a log that `export` can read.
@@ -169,6 +172,7 @@ impl Status {
             committed: None,
             awaits: None,
             traffic: None,
+            unapplied_s: get("unapplied").and_then(|text| text.parse().ok()).unwrap_or(0),
             warning: warning(outputs),
             rescuable: match get("rescuable") {
                 Some("most") => Rescuable::Most,

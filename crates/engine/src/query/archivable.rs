@@ -156,6 +156,7 @@ fn run_ids(command: &Command) -> impl Iterator<Item = &str> {
         | Command::RecordProgress { .. }
         | Command::RecordRescue { .. }
         | Command::RecordRelease { .. }
+        | Command::RecordPooler { .. }
         | Command::Steer { .. }
         | Command::RecordClients { .. }
         | Command::Wish { .. }

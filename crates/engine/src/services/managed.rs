@@ -213,6 +213,20 @@ impl<'a> ManagedService<'a> {
         side.is_some_and(|side| side.is_whole && side.is_current() && side.failure.is_none())
     }
 
+    /// How old the data of a copy is, if clients can read there. Without a primary, no copy follows, and readers should stay.
+    pub fn read_lag_ms(&self, region: &str) -> Option<u64> {
+        let is_served = self.writer().is_some_and(|writer| self.role(writer) == Some(Role::Primary));
+        let (lease, side) = self.lease_of(region)?;
+        let is_usable = self.role(region) == Some(Role::Standby)
+            && self.is_open(region)
+            && lease.keeper(side)?.answers_clients();
+        let own = self.record.sides.get(region).filter(|_| is_usable)?;
+        let unapplied_ms = u64::from(own.status.as_ref()?.unapplied_s) * 1000;
+        let apart_ms =
+            if is_served && !self.follows(region) { own.asked_ms.saturating_sub(own.since_ms) } else { 0 };
+        Some(self.record.behind_ms(region)?.max(unapplied_ms).max(apart_ms))
+    }
+
     /// Whether a side is a copy that receives the writer's commits.
     pub fn follows(&self, region: &str) -> bool {
         let side = self.record.sides.get(region).filter(|side| side.relation == Relation::Copy);

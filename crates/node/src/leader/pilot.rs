@@ -11,9 +11,9 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::leader::propose::ProposeError;
-use crate::leader::rescue;
 use crate::leader::sides::{SideQuestion, due_questions};
 use crate::leader::term::LeaderTerm;
+use crate::leader::{poolers, rescue};
 
 /// The longest time between two rounds. An entry of the log begins the next one sooner.
 const ROUND_INTERVAL: Duration = Duration::from_millis(100);
@@ -29,6 +29,7 @@ enum Subject {
     Orders { service: String },
     Side(SideQuestion),
     Rescue { service: String },
+    Pooler { service: String, index: usize },
 }
 
 /// Steers all managed services while this coordinator leads.
@@ -68,6 +69,17 @@ pub(super) async fn follow(term: &Arc<LeaderTerm>) {
                     async move { rescue::carry_out(&term, &service, transfer).await },
                 ));
             }
+            for (index, order) in
+                term.cluster.read(|state| pooler_orders(state, name, now)).into_iter().flatten().enumerate()
+            {
+                let (term, service, subject) =
+                    (Arc::clone(term), name.clone(), Subject::Pooler { service: name.clone(), index });
+                if busy.insert(subject.clone()) {
+                    tasks.spawn(attempt(subject, async move {
+                        poolers::align(&term, &service, index, order).await
+                    }));
+                }
+            }
             let (term, name, subject) =
                 (Arc::clone(term), name.clone(), Subject::Orders { service: name.clone() });
             if let Some(steering) = steering
@@ -95,6 +107,10 @@ async fn attempt(subject: Subject, work: impl Future<Output = Option<()>>) -> Su
         sleep(RETRY_INTERVAL).await;
     }
     subject
+}
+
+fn pooler_orders(state: &State, name: &str, now: Stamp) -> Option<Vec<baton_pilot::PoolerOrder>> {
+    Some(vec![baton_pilot::pooler_order(state, name, now)?; state.managed(name, now)?.file.poolers.len()])
 }
 
 fn managed_names(state: &State) -> Vec<String> {

@@ -5,13 +5,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use baton_api as api;
-use baton_engine::State;
+use baton_engine::{Route, State};
 use tokio::time::sleep;
 
 use super::term::LeaderTerm;
 
 /// The shortest time between two looks at all services.
 const REFRESH_INTERVAL: Duration = Duration::from_millis(200);
+
+/// The values of a side that a client needs. The password is only a place on the agent's host.
+const OF_CLIENTS: [&str; 7] =
+    ["host", "port", "client-user", "client-password", "tls", "tls-cert", "tls-key"];
 
 /// The routes by `SERVICE/REGION`. All sessions share one table.
 #[derive(Clone, PartialEq)]
@@ -20,11 +24,20 @@ pub(crate) struct Routes(Arc<BTreeMap<String, api::Route>>);
 impl Routes {
     pub(super) fn of(state: &State) -> Routes {
         let sides = state.service_names().flat_map(|name| {
-            state.routes(name).into_iter().map(move |route| {
-                (
-                    format!("{name}/{}", route.region),
-                    api::Route { is_used: route.is_used, is_moving: route.is_moving },
-                )
+            let managed = state.managed(name, state.stamp);
+            state.routes(name).into_iter().map(move |Route { region, is_used, is_moving, .. }| {
+                let lag_s = managed
+                    .as_ref()
+                    .and_then(|service| u32::try_from(service.read_lag_ms(region)? / 1000).ok());
+                let side = managed
+                    .as_ref()
+                    .filter(|service| service.file.is_redis())
+                    .and_then(|service| service.file.side(region));
+                let redis = side
+                    .into_iter()
+                    .flat_map(|side| OF_CLIENTS.map(|name| (name.to_owned(), side.value(name).to_owned())))
+                    .collect();
+                (format!("{name}/{region}"), api::Route { is_used, is_moving, lag_s, redis })
             })
         });
         Routes(Arc::new(sides.collect()))
@@ -37,7 +50,7 @@ impl Routes {
             self.0.iter().filter(|(side, route)| known.is_none_or(|known| known.0.get(*side) != Some(route)));
         api::Routes {
             is_complete: known.is_none(),
-            sides: news.map(|(side, route)| (side.clone(), *route)).collect(),
+            sides: news.map(|(side, route)| (side.clone(), route.clone())).collect(),
         }
     }
 }

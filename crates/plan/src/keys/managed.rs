@@ -22,6 +22,21 @@ pub(crate) static SIDE: Object = Object {
     ],
 };
 
+pub(crate) static POOLER: Object = Object {
+    name: "a pooler",
+    doc: "One process of PgBouncer. The name of its agent alone is enough for Debian's package.",
+    keys: &[
+        required("agent", Text, "The agent on its host. It must run as root, or as the user of PgBouncer."),
+        key("port", Shape::Whole(1, 65_535), "Its `listen_port`. Default: 6432."),
+        key("socket", Text, "Its `unix_socket_dir`. Default: /var/run/postgresql."),
+        key(
+            "file",
+            Text,
+            "A file that it includes under [databases], with only the databases of this service. Default: /etc/pgbouncer/baton-NAME.ini.",
+        ),
+    ],
+};
+
 pub(crate) static MANAGED_OBJECTIVES: Object = Object {
     name: "the objectives of a service",
     doc: "Baton asks before a move that could lose more.",

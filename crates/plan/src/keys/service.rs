@@ -48,6 +48,11 @@ pub(crate) static SERVICE_SPEC: Object = Object {
             "With `sides`: whether Baton moves the service by itself, or proposes each move. Default: ask.",
         ),
         key("objectives", Shape::Object(&MANAGED_OBJECTIVES), "With `sides`: how much a failover may lose."),
+        key(
+            "poolers",
+            Shape::ListOf(&Shape::Or(&Shape::Text, &super::POOLER)),
+            "With `sides`: the PgBouncers in front of it. A planned move holds their clients, so that no transaction fails.",
+        ),
         key("beside", Name, "With `sides` and without data: the service in whose region it runs."),
         key(
             "every",

@@ -54,6 +54,8 @@ pub(crate) fn config(name: String, region: String, slots: u32, members: usize) -
         secrets: Vec::new(),
         faults: Vec::new(),
         supervisor: Vec::new(),
+        agent_check: None,
+        sentinel: None,
         observe: None,
         certs: None,
     }

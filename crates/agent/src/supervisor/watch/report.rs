@@ -13,7 +13,7 @@ use crate::supervisor::action_end::{ActionEnd, conclude};
 use crate::supervisor::outputs::{self, Outputs};
 
 /// The leader reads these outputs of a query as numbers and fixed words. A weak password can be a part of one by chance.
-const MEASURED: [&str; 5] = ["role", "position", "lineage", "follows", "committed"];
+const MEASURED: [&str; 6] = ["unapplied", "role", "position", "lineage", "follows", "committed"];
 
 impl Watch {
     pub(in crate::supervisor) fn build_report(&mut self, end: &ActionEnd) -> Report {

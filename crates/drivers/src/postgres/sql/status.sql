@@ -6,6 +6,8 @@ SELECT
   wal_block_size AS page_bytes,
   CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END - '0/0' AS applied,
   pg_last_wal_receive_lsn() - '0/0' AS received,
+  CASE WHEN pg_last_wal_receive_lsn() > pg_last_wal_replay_lsn()
+    THEN greatest(floor(extract(epoch FROM now() - coalesce(pg_last_xact_replay_timestamp(), pg_postmaster_start_time()))), 0)::int8 END AS unapplied_s,
   CASE WHEN pg_is_in_recovery() THEN (SELECT greatest(timeline_id, min_recovery_end_timeline) FROM pg_control_checkpoint(), pg_control_recovery())
     ELSE ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int END AS timeline,
   (SELECT json_build_object('host', sender_host, 'port', sender_port, 'slot', slot_name, 'timeline', receive_start_tli)

@@ -162,6 +162,7 @@ fn audited_command(command: &Command) -> Option<AuditedCommand<'_>> {
         | Command::RecordProgress { .. }
         | Command::RecordRescue { .. }
         | Command::RecordRelease { .. }
+        | Command::RecordPooler { .. }
         | Command::Steer { .. }
         | Command::RecordClients { .. }
         | Command::RecordTrace { .. }

@@ -3,7 +3,7 @@
 use baton_plan::finding::Finding;
 
 use crate::log::{Answer, Moment, Reply, Stamp};
-use crate::managed::{ProgressReport, Status, Surroundings, Transfer, TransferResult};
+use crate::managed::{PoolerState, ProgressReport, Status, Surroundings, Transfer, TransferResult};
 use crate::state::State;
 
 impl State {
@@ -58,6 +58,18 @@ impl State {
         self.services.change_managed(at, name, None, |record| {
             record.note_progress(token, report.clone(), at.stamp.time_ms)
         });
+        Ok(Answer::Done)
+    }
+
+    pub(crate) fn record_pooler(
+        &mut self,
+        at: Moment,
+        name: &str,
+        index: usize,
+        state: &PoolerState,
+    ) -> Reply {
+        self.require_managed(name)?;
+        self.services.change_managed(at, name, None, |record| record.note_pooler(index, state.clone()));
         Ok(Answer::Done)
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use baton_lease::Lease;
 use baton_plan::automation::{Kind, NotificationEvent};
-use baton_plan::managed::{COMMITS, COPIES, DISCARD, FROM, Job, RUNNER, SHARE, TO};
+use baton_plan::managed::{COMMITS, COPIES, DISCARD, FROM, Job, RUNNER, SHARE, TO, Verb};
 use baton_plan::service::ServiceDefault;
 
 use crate::apply::start::Start;
@@ -50,6 +50,15 @@ impl State {
         tasks
             .find(|(id, task)| task.job == Job::Move && self.goes_on(id))
             .map(|(id, task)| (id.as_str(), task))
+    }
+
+    /// The planned move of a service, from the moment at which it is about to stop the primary.
+    pub fn switchover(&self, name: &str) -> Option<&Task> {
+        let (id, task) = self.managed_move(name)?;
+        let run = self.runs.get(id).filter(|run| run.mode == Mode::Graceful)?;
+        let steps = &self.newest_version(&run.plan)?.plan.steps;
+        let mut before = steps.iter().zip(&run.steps).take_while(|(step, _)| step.name != Verb::Stop.step());
+        before.all(|(_, state)| state.status.is_settled()).then_some(task)
     }
 
     /// Whether a run of a managed service has failed like the one before it. The service's question covers both.

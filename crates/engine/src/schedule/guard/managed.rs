@@ -6,7 +6,7 @@ use baton_plan::managed::{Job, Verb};
 use baton_plan::plan::StepIndex;
 
 use crate::log::Mode;
-use crate::managed::{Relation, Role, ShareChange, Task};
+use crate::managed::{PoolerState, Relation, Role, ShareChange, Task};
 use crate::run::reason::Reason;
 use crate::run::step::Status;
 use crate::schedule::blocker::Blocker;
@@ -19,6 +19,8 @@ use crate::services::moves::Wait;
 const PATIENCE_MS: u64 = 10_000;
 /// How long a promotion waits for the last position of a side whose host answers.
 const FINAL_POSITION_MS: u64 = 2000;
+/// How long the transactions of a pooler may take to end. Its other clients wait meanwhile.
+const DRAIN_MS: u64 = 5000;
 const RECHECK_MS: u64 = 250;
 /// An attempt that is taken back, or that its agent cannot start, is made only once more.
 const MAX_ATTEMPTS: usize = 2;
@@ -119,7 +121,8 @@ impl Judge<'_> {
             (Job::Move, Verb::Stop) => {
                 self.require_idle(from)?;
                 self.require_no_objection()?;
-                self.require_successor(&[Obstacle::NoFence])
+                self.require_successor(&[Obstacle::NoFence])?;
+                self.require_hold()
             }
             (_, Verb::Stop) => {
                 let is_fenced = service.record.tasks.values().any(|task| service.is_rescuing(task));
@@ -173,6 +176,27 @@ impl Judge<'_> {
                 let reason = format!("in {region}, {}", finding.advice());
                 return Err(self.wait(if is_fresh { 0 } else { PATIENCE_MS }, reason));
             }
+        }
+        Ok(())
+    }
+
+    /// A hold ends by itself, so a primary is not stopped long after it began.
+    fn require_hold(&self) -> Result<(), Verdict> {
+        let (service, id) = (&self.service, self.task.began_ms);
+        for (index, pooler) in service.file.poolers.iter().enumerate() {
+            let why = match service.record.poolers.get(&index) {
+                Some(PoolerState::Failed(_)) => continue,
+                Some(PoolerState::Held(own))
+                    if *own == id && service.now.time_ms < self.runnable_ms + PATIENCE_MS =>
+                {
+                    continue;
+                }
+                Some(PoolerState::Draining(own)) if *own == id => {
+                    "has a transaction that does not end within 5s"
+                }
+                _ => "does not hold its clients in time",
+            };
+            return Err(self.wait(DRAIN_MS, format!("the pooler on {} {why}", pooler.agent)));
         }
         Ok(())
     }

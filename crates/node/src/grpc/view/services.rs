@@ -3,7 +3,7 @@
 use baton_api as api;
 use baton_engine::RegionStatus;
 use baton_engine::State;
-use baton_engine::managed::{Next, Role, SideState};
+use baton_engine::managed::{Next, PoolerState, Role, SideState};
 use baton_engine::services::ManagedService;
 use baton_lease::Lease;
 use baton_plan::managed::ManagedSide;
@@ -51,6 +51,7 @@ pub(crate) fn service(state: &State, name: &str, is_listed: bool) -> Option<api:
             .map(|(run, purpose)| api::ServiceWorkView { run, purpose })
             .collect(),
         needs: service.needs.clone(),
+        poolers: managed.as_ref().map(poolers).unwrap_or_default(),
         can_move: managed.is_some() || service.move_plan.is_some() || service.join_plan.is_some(),
         problems: decision.problems.into_iter().map(problem).collect(),
         plans: state.plans_changing(name),
@@ -58,6 +59,25 @@ pub(crate) fn service(state: &State, name: &str, is_listed: bool) -> Option<api:
         defaults: state.services.defaults(name, None).into_iter().collect(),
         lease: record.lease().zip(state.describe_lease(name)).map(|(own, summary)| lease(own, summary)),
     })
+}
+
+fn poolers(service: &ManagedService<'_>) -> Vec<api::PoolerView> {
+    let views = service.file.poolers.iter().enumerate().map(|(index, pooler)| {
+        let (state, summary) = match service.record.poolers.get(&index) {
+            Some(PoolerState::Pointed(region)) => ("pointed", format!("sends clients to {region}")),
+            Some(PoolerState::Draining(_)) => ("draining", "waits for its transactions to end".to_owned()),
+            Some(PoolerState::Held(_)) => ("held", "was told to hold its clients".to_owned()),
+            Some(PoolerState::Failed(_)) => ("failed", "is out of line".to_owned()),
+            None => ("unknown", "has not answered yet".to_owned()),
+        };
+        api::PoolerView {
+            agent: pooler.agent.clone(),
+            port: pooler.port.into(),
+            state: state.to_owned(),
+            summary,
+        }
+    });
+    views.collect()
 }
 
 fn offer(next: Next<'_>) -> Option<api::ServiceOfferView> {

@@ -2,6 +2,7 @@
 
 mod drivers;
 mod plans;
+mod poolers;
 mod sides;
 mod verbs;
 
@@ -24,8 +25,8 @@ use crate::managed::{Job, Managed, ManagedSide, RescueSettings};
 use crate::service::Service;
 
 /// The keys that only a service with `sides` has.
-pub(super) const KEYS: [&str; 9] =
-    ["sides", "uses", "commands", "with", "failover", "objectives", "beside", "every", "rescue"];
+pub(super) const KEYS: [&str; 10] =
+    ["sides", "uses", "commands", "with", "failover", "objectives", "beside", "every", "rescue", "poolers"];
 const DERIVED_KEYS: [&str; 7] = ["regions", "active", "limits", "move", "join", "data", "check"];
 const DEFAULT_LEASE_MS: u64 = 5000;
 const DEFAULT_RPO_MS: u64 = 30_000;
@@ -76,6 +77,7 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, hosts: &UsedHosts) -> 
         rescue: rescue(&fields, &verbs, &about.name)?,
         guard: verbs.probe("guard", &about.name),
         release: verbs.probe("release", &about.name),
+        poolers: poolers::read(&fields, &about.name, has_data)?,
         interval_ms: interval_ms?,
         plans: plans::generate(&about, &sides, &verbs, lease_ms),
         is_automatic: is_automatic?.unwrap_or(false),

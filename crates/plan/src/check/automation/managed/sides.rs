@@ -186,7 +186,7 @@ fn side(
 }
 
 /// A text of letters, digits and these signs. It cannot be taken for a flag.
-fn word(field: Field<'_>, what: &str, signs: &str) -> Option<String> {
+pub(super) fn word(field: Field<'_>, what: &str, signs: &str) -> Option<String> {
     let text = read_scalar(field)?;
     let is_plain = text.chars().all(|sign| sign.is_ascii_alphanumeric() || signs.contains(sign));
     if is_plain && (1..=253).contains(&text.len()) && !text.starts_with('-') {

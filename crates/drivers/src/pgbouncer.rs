@@ -1,0 +1,140 @@
+//! Holds the clients of a PgBouncer during a planned move, and points it at the primary.
+//!
+//! `PAUSE` has no timeout, and `KILL` holds a database too. So both come after a record, and after a timer in a process of its own.
+
+mod console;
+mod included;
+mod record;
+
+use std::os::unix::process::CommandExt;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail, ensure};
+
+use self::console::{Console, Database};
+use self::record::Record;
+use crate::call::{Outputs, Values};
+use crate::exit::one_line;
+use crate::host::owner::as_agent;
+use crate::runtime::holds_within;
+
+const HOLD_TIMEOUT: Duration = Duration::from_secs(15);
+/// For how long the timer tries to reach a pooler that hangs.
+const RELEASE_TIMEOUT: Duration = Duration::from_mins(10);
+const MAX_FAILURE_CHARS: usize = 400;
+
+/// A failure is an output, because the timer of a verb that fails would be ended with it.
+pub(crate) fn perform(verb: &str, values: &Values) -> Outputs {
+    let result = match verb {
+        "hold" => hold(values).map(|is_held| Vec::from_iter(is_held.then(|| ("held", String::new())))),
+        "point" => point(values).map(|()| Outputs::new()),
+        "expire" => expire(values).map(|()| Outputs::new()),
+        _ => Err(anyhow::anyhow!("this agent cannot {verb} a pooler; upgrade it")),
+    };
+    result.unwrap_or_else(|error| {
+        vec![("failure", one_line(&format!("{error:#}")).chars().take(MAX_FAILURE_CHARS).collect())]
+    })
+}
+
+/// True once no transaction is left. A hold that has ended never begins again.
+fn hold(values: &Values) -> Result<bool> {
+    let names = included::read(values)?;
+    let console = Console::enter(values)?;
+    let mut record = Record::lock(values)?;
+    if record.hold != values.get("hold") {
+        let may_hold =
+            |one: &Database| !one.has_sessions && (!one.is_paused || record.held.contains(&one.name));
+        let own = Vec::from_iter(console.databases(&names)?.into_iter().filter(may_hold).map(|one| one.name));
+        values.get("hold").clone_into(&mut record.hold);
+        begin_hold(values, &mut record, own)?;
+    }
+    Ok(record.timer.is_some() && console.pause(&record.held)?)
+}
+
+fn begin_hold(values: &Values, record: &mut Record, databases: Vec<String>) -> Result<()> {
+    record.held.extend(databases);
+    let mut timer = Command::new("/proc/self/exe");
+    timer.arg0("baton").args(["driver", "pgbouncer", "expire"]).process_group(0);
+    timer
+        .env_clear()
+        .envs(values.0.iter().filter(|(name, _)| name.starts_with("BATON_PARAM_")))
+        .env("BATON_OUTPUT", "/dev/null");
+    timer.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+    record.timer = Some(as_agent(|| timer.spawn()).context("cannot start the timer of the hold")?.id());
+    record.save()
+}
+
+fn release(console: &Console<'_>, record: &mut Record) -> Result<()> {
+    if record.timer.take().is_some() {
+        let paused = console
+            .databases(&Vec::from_iter(std::mem::take(&mut record.held)))?
+            .into_iter()
+            .filter(|one| one.is_paused);
+        for database in paused {
+            console.act("RESUME", &database.name)?;
+        }
+    }
+    record.save()
+}
+
+fn expire(values: &Values) -> Result<()> {
+    let console = Console::enter(values)?;
+    let own = || {
+        Record::lock(values)
+            .map(|record| Some(record).filter(|record| record.timer == Some(std::process::id())))
+    };
+    holds_within(HOLD_TIMEOUT, || Ok(own().is_ok_and(|own| own.is_none())))?;
+    holds_within(RELEASE_TIMEOUT, || {
+        Ok(own().and_then(|own| own.map_or(Ok(()), |mut record| release(&console, &mut record))).is_ok())
+    })
+    .map(drop)
+}
+
+/// The file comes first, so that a pooler which is down starts with the right address.
+fn point(values: &Values) -> Result<()> {
+    let names = included::point(values);
+    let console = Console::enter(values)?;
+    let mut record = Record::lock(values)?;
+    let pointed = names.and_then(|names| redirect(values, &console, &mut record, &names));
+    release(&console, &mut record).and(pointed)
+}
+
+fn redirect(values: &Values, console: &Console<'_>, record: &mut Record, names: &[String]) -> Result<()> {
+    let (primary, databases) = (values.primary()?.to_string(), console.databases(names)?);
+    let has_restarted = !record.since.is_empty() && record.since != values.get("since");
+    // Only `KILL` ends the connections to a dead host, and the pause that follows a failed login.
+    let must_reset = |one: &&Database| {
+        let is_stale = one.server != primary && values.list("servers").contains(&one.server.as_str());
+        match one.is_paused {
+            true => record.held.contains(&one.name) && is_stale && one.is_connected,
+            false => is_stale || has_restarted && !one.is_connected,
+        }
+    };
+    let reset = Vec::from_iter(databases.iter().filter(must_reset).map(|one| one.name.clone()));
+    values.get("since").clone_into(&mut record.since);
+    if !reset.is_empty() {
+        begin_hold(values, record, reset.clone())?;
+        reset.iter().try_for_each(|name| console.act("KILL", name))?;
+    }
+    let stray = |all: &[Database]| {
+        names.iter().find(|name| !all.iter().any(|one| one.name == **name && one.server == primary))
+    };
+    if stray(&databases).is_some() {
+        console.ask("RELOAD")?;
+        if let Some(name) = stray(&console.databases(names)?) {
+            bail!(
+                "PgBouncer does not take {name} from {0}; end its section [databases] with `%include {0}`, and read its log",
+                values.get("file")
+            );
+        }
+    }
+    let foreign = Vec::from_iter(
+        databases
+            .iter()
+            .filter(|one| one.is_paused && !record.held.contains(&one.name))
+            .map(|one| one.name.as_str()),
+    );
+    ensure!(foreign.is_empty(), "somebody else has paused {}; use RESUME in its console", foreign.join(", "));
+    Ok(())
+}

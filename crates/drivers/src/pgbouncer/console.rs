@@ -1,0 +1,105 @@
+//! The administrative console of PgBouncer.
+
+use std::collections::BTreeSet;
+use std::os::unix::fs::MetadataExt;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use futures::future::join_all;
+use postgres_protocol::escape::escape_identifier;
+use tokio::time::timeout;
+
+use crate::call::Values;
+use crate::fields::Fields;
+use crate::host::owner;
+use crate::net::postgres::ask_pgbouncer;
+use crate::runtime::block_on;
+
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
+/// A pause goes on without its caller, who tells the leader meanwhile that the pooler lives.
+const PAUSE_TIMEOUT: Duration = Duration::from_millis(700);
+
+pub(super) struct Console<'a> {
+    socket: &'a str,
+    port: u16,
+}
+
+pub(super) struct Database {
+    pub(super) name: String,
+    /// `HOST:PORT`.
+    pub(super) server: String,
+    pub(super) is_paused: bool,
+    /// A client in session mode keeps its connection, so a pause would not end.
+    pub(super) has_sessions: bool,
+    /// It has a connection that its server has accepted.
+    pub(super) is_connected: bool,
+}
+
+impl<'a> Console<'a> {
+    /// Becomes the user of the pooler.
+    pub(super) fn enter(values: &'a Values) -> Result<Console<'a>> {
+        let (socket, port) = (values.get("socket"), values.get("port").parse()?);
+        let found = std::fs::metadata(format!("{socket}/.s.PGSQL.{port}"));
+        let found = found.ok().with_context(|| {
+            format!("PgBouncer has no socket in {socket}; start it, or correct `port` or `socket`")
+        })?;
+        owner::assume(&found.uid().to_string())?;
+        Ok(Console { socket, port })
+    }
+
+    pub(super) fn ask(&self, command: &str) -> Result<Vec<Fields>> {
+        let answer = block_on(async {
+            timeout(ANSWER_TIMEOUT, ask_pgbouncer(self.socket, self.port, command)).await
+        })?;
+        answer.ok().context("PgBouncer does not answer")?.with_context(|| {
+            format!("PgBouncer does not take {command} from the user {}", owner::account().0)
+        })
+    }
+
+    pub(super) fn act(&self, command: &str, database: &str) -> Result<()> {
+        self.ask(&format!("{command} {}", escape_identifier(database))).map(drop)
+    }
+
+    /// Pauses all at once. False if a transaction is left.
+    pub(super) fn pause(&self, databases: &BTreeSet<String>) -> Result<bool> {
+        let pause = async |name: &String| {
+            timeout(
+                PAUSE_TIMEOUT,
+                ask_pgbouncer(self.socket, self.port, &format!("PAUSE {}", escape_identifier(name))),
+            )
+            .await
+        };
+        let answers = block_on(join_all(databases.iter().map(pause)))?;
+        let answered: Vec<_> = answers.into_iter().flatten().collect::<Result<_>>()?;
+        // PgBouncer answers only when all paused databases are idle, also those of other services.
+        Ok(answered.len() == databases.len()
+            || self
+                .databases(&Vec::from_iter(databases.clone()))?
+                .iter()
+                .all(|one| one.is_paused && !one.is_connected))
+    }
+
+    pub(super) fn databases(&self, names: &[String]) -> Result<Vec<Database>> {
+        let (settings, pools) = (self.ask("SHOW CONFIG")?, self.ask("SHOW POOLS")?);
+        let usual_mode =
+            settings.iter().find(|row| row.get("key") == "pool_mode").map_or("", |row| row.get("value"));
+        let describe = |row: Fields| {
+            let name = names.iter().find(|name| *name == row.get("name"))?.clone();
+            let own = Vec::from_iter(pools.iter().filter(|pool| pool.get("database") == name));
+            let mode = Some(row.get("pool_mode")).filter(|mode| !mode.is_empty()).unwrap_or(usual_mode);
+            let is_connected = |pool: &&Fields| {
+                ["sv_active", "sv_idle", "sv_used", "sv_tested"].iter().any(|count| pool.get(count) != "0")
+            };
+            let is_session =
+                |pool: &&Fields| pool.get("pool_mode") == "session" && pool.get("cl_active") != "0";
+            Some(Database {
+                server: format!("{}:{}", row.get("host"), row.get("port")),
+                is_paused: row.get("paused") == "1",
+                has_sessions: own.is_empty() && mode == "session" || own.iter().any(is_session),
+                is_connected: own.iter().any(is_connected),
+                name,
+            })
+        };
+        Ok(self.ask("SHOW DATABASES")?.into_iter().filter_map(describe).collect())
+    }
+}

@@ -1,0 +1,68 @@
+//! What Baton has done to a pooler for one service. It lies beside the pooler's socket, because a hold ends with the host.
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use rustix::fs::OFlags;
+use serde::{Deserialize, Serialize};
+
+use crate::call::Values;
+use crate::runtime::holds_within;
+
+const LOCK_TIMEOUT: Duration = Duration::from_secs(2);
+
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct Record {
+    /// The id of the last hold.
+    pub(super) hold: String,
+    /// The databases that Baton may have paused.
+    pub(super) held: BTreeSet<String>,
+    /// The process that releases them, until they are released.
+    pub(super) timer: Option<u32>,
+    /// When the primary began to serve, as of the last order.
+    pub(super) since: String,
+    #[serde(skip)]
+    file: Option<File>,
+}
+
+impl Record {
+    /// No other verb gets the record until this one is dropped.
+    pub(super) fn lock(values: &Values) -> Result<Record> {
+        let path = Path::new(values.get("socket")).join(format!(
+            ".baton.{}.{}",
+            values.get("port"),
+            values.get("service")
+        ));
+        let file = File::options()
+            .read(true)
+            .write(true)
+            .create(true)
+            .truncate(false)
+            .mode(0o600)
+            .custom_flags(OFlags::NOFOLLOW.bits().cast_signed())
+            .open(&path);
+        let file = file.with_context(|| format!("cannot open {}", path.display()))?;
+        ensure!(
+            holds_within(LOCK_TIMEOUT, || Ok(file.try_lock().is_ok()))?,
+            "an earlier command to PgBouncer has not ended"
+        );
+        let text = std::io::read_to_string(&file)?;
+        Ok(Record {
+            file: Some(file),
+            ..serde_json::from_str(text.lines().next().unwrap_or_default()).unwrap_or_default()
+        })
+    }
+
+    /// One write replaces the first line, so a verb that is killed leaves a whole record.
+    pub(super) fn save(&self) -> Result<()> {
+        let line = serde_json::to_string(self)? + "\n";
+        self.file
+            .iter()
+            .try_for_each(|file| file.write_all_at(line.as_bytes(), 0))
+            .context("cannot record the hold")
+    }
+}

@@ -1,0 +1,58 @@
+//! What the poolers of a service should do now, and which of them are out of line.
+
+use baton_engine::managed::{PoolerState, Role};
+use baton_engine::{Stamp, State};
+use baton_lease::Ports;
+
+use crate::concern::{Concern, concern};
+use crate::facts::Facts;
+use crate::problems::show;
+
+/// The order for all poolers of a service.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum PoolerOrder {
+    /// Let the clients wait, for the move that began at this time.
+    Hold(u64),
+    /// Send the clients to a side, and end a hold.
+    Point {
+        /// The region of the writer.
+        region: String,
+        /// When its server last began to serve.
+        since_ms: u64,
+    },
+}
+
+/// `None` while no side serves. A hold then goes on until its own timer ends it, so that its clients may outlast a failed move.
+pub fn pooler_order(state: &State, name: &str, now: Stamp) -> Option<PoolerOrder> {
+    let service = state.managed(name, now).filter(|service| !service.file.poolers.is_empty())?;
+    let writer = service.writer()?;
+    if let Some(task) = state.switchover(name).filter(|task| task.from == writer) {
+        return Some(PoolerOrder::Hold(task.began_ms));
+    }
+    let ((lease, place), side) = (service.lease_of(writer)?, service.record.sides.get(writer)?);
+    let is_primary =
+        side.is_current() && side.status.as_ref().is_some_and(|status| status.role == Role::Primary);
+    let serves = is_primary && matches!(lease.health(place), Ports::Serving | Ports::Unwatched);
+    serves.then(|| PoolerOrder::Point { region: writer.to_owned(), since_ms: side.restarted_ms })
+}
+
+pub(crate) fn concerns(facts: &Facts<'_>) -> Vec<Concern> {
+    let service = &facts.service;
+    let found = service.file.poolers.iter().enumerate().filter_map(|(index, pooler)| {
+        let why = match service.record.poolers.get(&index) {
+            Some(PoolerState::Failed(why)) => why,
+            Some(PoolerState::Pointed(region)) if region == facts.writer => return None,
+            _ if facts.moving().is_some() => return None,
+            _ => "it has not been pointed at the primary yet",
+        };
+        Some(concern(
+            false,
+            format!(
+                "the pooler of {} at {}:{} is out of line: {why}",
+                service.name, pooler.agent, pooler.port
+            ),
+            show(facts),
+        ))
+    });
+    found.collect()
+}
