@@ -5,7 +5,7 @@ import sys
 from collections.abc import Callable, Mapping
 from functools import partial
 
-from failovers import compare, soak, stories, story
+from failovers import compare, moves, soak, stories, story
 from failovers.layout import LAYOUTS
 from failovers.pair import SYSTEMS
 from failovers.table import render_table
@@ -33,6 +33,9 @@ def parse_arguments() -> argparse.Namespace:
     faults.add_argument("--targets", nargs="+", choices=soak.TARGETS, default=soak.TARGETS)
     harmless = commands.add_parser("harmless", help="single failures of Baton's processes: no client sees an error")
     harmless.add_argument("--minutes", type=positive, default=30)
+    moving = commands.add_parser("moves", help="planned moves behind PgBouncer: failed transactions, and the longest wait")
+    moving.add_argument("--systems", nargs="+", choices=["baton", "baton-sync", "patroni", "patroni-fast"], default=["baton", "patroni-fast"])
+    moving.add_argument("--count", type=positive, default=100)
     for command in (comparison, telling):
         command.add_argument("--layout", choices=LAYOUTS, default="pair", help="trio: two servers in east, one in west, and the coordinators elsewhere")
     for command in (faults, harmless):
@@ -40,7 +43,7 @@ def parse_arguments() -> argparse.Namespace:
         command.set_defaults(systems=["baton"])
     for command in (telling, faults, harmless):
         command.add_argument("--seed", type=int, default=1)
-    for command, handle in ((comparison, handle_compare), (telling, handle_stories), (faults, handle_faults), (harmless, handle_harmless)):
+    for command, handle in ((comparison, handle_compare), (telling, handle_stories), (moving, handle_moves), (faults, handle_faults), (harmless, handle_harmless)):
         add_flags(command, "target/dist/baton")
         command.set_defaults(handle=handle)
     flags = parser.parse_args()
@@ -79,6 +82,10 @@ def handle_stories(flags: argparse.Namespace) -> None:
     outcomes = play(jobs, flags, stories.render)
     if wrong := [f"{name} with {system}" for (name, system), one in outcomes.items() if SYSTEMS[system].is_managed and stories.is_failure(named[name], one, system.endswith("-sync"))]:
         sys.exit("\n".join(f"FAILED: {name}" for name in wrong))
+
+
+def handle_moves(flags: argparse.Namespace) -> None:
+    play({system: partial(moves.measure, system, flags.count) for system in flags.systems}, flags, moves.render)
 
 
 def render_lines(lines: dict[int, str]) -> str:

@@ -1,0 +1,144 @@
+"""Follows `cluster/clients.md` with PgBouncer and HAProxy."""
+
+import signal
+import subprocess
+
+from lab import pooler, postgres
+from lab.pooler import PgBench, PgBouncer
+from lab.postgres import managed_spec
+from lab.system import attempt, run, wait_for
+from lab.world import ROOT, World, frozen, inside, write_file
+from trials.managed import REWINDS, Shop
+from trials.trial import Group, Suite
+
+
+class PooledShop(Shop):
+    """One pooler is in north, and one on the host of the standby."""
+
+    def __init__(self, world: World) -> None:
+        super().__init__(world, REWINDS)
+        self.manage()
+        lines = self.cluster.baton("service", "connect", "shop", "--for", "pgbouncer").replace("dbname=shop", "dbname=postgres")
+        self.pooler, self.second = (PgBouncer(world, region, f"{lines}\nsessions = dbname=postgres pool_mode=session") for region in ("north", "west"))
+        self.cluster.apply("Service", "shop", **managed_spec(self.east, self.west), poolers=[self.pooler.spec(), self.second.spec()])
+        self.await_whole()
+        self.bench = PgBench(self.pooler.login)
+
+    def begin_move(self) -> str:
+        return str(self.cluster.json("service", "move", "shop", "--to", self.standby.region)["moves"][0]["run"])
+
+    def check_rows(self) -> None:
+        self.bench.await_writes()
+        self.bench.stop()
+        primary = next(one for one in (self.east, self.west) if one.region == wait_for("a write", self.client.side))
+        assert int(primary.sql("SELECT count(*) FROM writes WHERE name = 'bench'")) >= self.bench.done
+
+
+group = Group("routing", [*postgres.NEEDS, *pooler.NEEDS], PooledShop, PooledShop.check_rows)
+
+
+def open_transaction(login: str) -> subprocess.Popen[str]:
+    client = subprocess.Popen(["psql", "-XAt", "-v", "ON_ERROR_STOP=1", login], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1)
+    assert client.stdin and client.stdout
+    client.stdin.write("BEGIN;\n")
+    assert client.stdout.readline() == "BEGIN\n"
+    return client
+
+
+@group.trial(suite=Suite.CI)
+def planned_moves(shop: PooledShop) -> None:
+    long = open_transaction(shop.second.login)
+    refused = attempt(*shop.cluster.command, "service", "move", "shop", "--to", "west", "--wait")
+    assert refused.returncode and "the pooler on" in refused.stdout + refused.stderr, refused
+    assert long.communicate("COMMIT;\n")[0] == "COMMIT\n"
+    session = open_transaction(f"{shop.pooler.login} dbname=sessions")
+    shop.move()
+    session.kill()
+    shop.bench.await_writes()
+    assert not shop.bench.errors, shop.bench.errors
+
+
+@group.trial()
+def dead_pooler(shop: PooledShop) -> None:
+    old = shop.second.file.read_text()
+    shop.world.kill("pooler", "west")
+    wait_for("the problem", lambda: "out of line" in shop.cluster.baton("status"))
+    shop.cluster.finish(shop.begin_move())
+    shop.swap()
+    with frozen(*shop.world.pids("west", "agent")):
+        shop.second.file.write_text(old)
+        shop.world.spawn("pooler", "west")
+    shop.await_whole()
+    run("psql", "-X", shop.second.login, "-c", "INSERT INTO writes VALUES ('corrected')")
+    assert not shop.bench.errors, shop.bench.errors
+
+
+@group.trial()
+def deaths_during_the_hold(shop: PooledShop) -> None:
+    world = shop.world
+    for victims in ([shop.cluster.members[shop.cluster.leader()]], [("agent", "north")], list(shop.cluster.members.values()), []):
+        shop.begin_move()
+        wait_for("the hold", shop.pooler.is_paused, interval_s=0.01)
+        for victim in victims:
+            world.kill(*victim)
+        if not victims:
+            shop.standby.kill()
+        wait_for("the end of the hold", lambda: not shop.pooler.is_paused())
+        for victim in victims:
+            world.spawn(*victim)
+        wait_for("a service at rest", lambda: shop.show()["health"] == "serving" and not shop.show()["work"])
+        shop.client.await_writes()
+        if shop.client.writes[-1].side != shop.primary.region:
+            shop.swap()
+        shop.await_whole()
+        shop.bench.await_writes()
+        print(f"failed transactions after the death of {victims or 'the new primary'}: {len(shop.bench.errors)}")
+        shop.bench.errors.clear()
+
+
+@group.trial()
+def failovers(shop: PooledShop) -> None:
+    """The pooler would wait for an hour after a failed login."""
+    config = ROOT / "pooler-north.ini"
+    config.write_text(f"{config.read_text()}server_login_retry = 3600\n")
+    shop.pooler.tell("RELOAD")
+    for fault in (shop.primary.kill, shop.lose_primary):
+        fault()
+        shop.await_whole()
+        shop.bench.await_writes()
+
+
+@group.trial(needs=("haproxy", "socat"))
+def haproxy(shop: PooledShop) -> None:
+    def answers(port: int) -> str:
+        return run(*inside("north"), "psql", "-XAt", f"host=127.0.0.1 port={port} user=postgres", "-c", "SELECT host(inet_server_addr())", check=False)
+
+    def await_routes(readers: postgres.Postgres) -> None:
+        wait_for(f"readers in {readers.region}", lambda: (answers(5000), answers(5001)) == (shop.primary.host, readers.host))
+
+    def tell(command: str) -> str:
+        return run("socat", "-", "/run/haproxy/admin.sock", text=f"{command}\n")
+
+    world = shop.world
+    run("mkdir", "/run/haproxy")
+    master = world.spawn("haproxy", "north", "haproxy", "-W", "-db", "-f", write_file("haproxy.cfg", shop.cluster.baton("service", "connect", "shop", "--for", "haproxy") + "\n"))
+    wait_for("HAProxy", lambda: tell("show info"))
+    assert not answers(5000)
+    world.kill("agent", "north")
+    world.spawn("agent", "north", *world.commands["agent", "north"], "--agent-check", "127.0.0.1:7082")
+    await_routes(shop.standby)
+    shop.standby.sql("SELECT pg_wal_replay_pause()")
+    await_routes(shop.primary)
+    shop.standby.sql("SELECT pg_wal_replay_resume()")
+    shop.lose_primary()
+    await_routes(shop.standby)
+    shop.await_whole()
+    shop.move()
+    await_routes(shop.standby)
+
+    world.kill("agent", "north")
+    run("tee", "/run/haproxy/state", text=tell("show servers state") + "\n")
+    worker = next(line for line in tell("show info").splitlines() if line.startswith("Pid"))
+    master.send_signal(signal.SIGUSR2)
+    wait_for("the reload", lambda: worker not in tell("show info").splitlines())
+    assert {(answers(5000), answers(5001)) for _ in range(5)} == {(shop.primary.host, shop.standby.host)}
