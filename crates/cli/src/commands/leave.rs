@@ -61,7 +61,8 @@ pub(crate) async fn run(
             .iter()
             .map(|unit| format!("{unit} is stopped and masked, because it could become a second primary")),
     );
-    changes.push(
+    changes.extend(sides.iter().filter(|side| side.is_copy).map(|side| format!("the copy of {} goes on running with Baton's settings, and follows no further move. A Redis follows nobody after its next start", side.service)));
+changes.push(
         if layout.has_units() {
             "Baton's units are stopped and disabled"
         } else {
@@ -94,7 +95,7 @@ async fn tell_cluster(layout: &Layout, dry_run: bool) -> Result<Vec<String>, Err
     let client = Client::connect_as(layout.certs(Process::Agent).path(), &layout.servers())?;
     match client.with_denial_flag(Arc::clone(&denied)).leave_host(dry_run).await {
         Err(Error::NotFound(_)) => Ok(Vec::new()),
-        Err(_) if denied.load(Ordering::Relaxed) => Ok(Vec::new()),
+        Err(Error::Refused(_)) if denied.load(Ordering::Relaxed) => Ok(Vec::new()),
         answer => answer,
     }
 }
