@@ -416,3 +416,15 @@ def postgres(world: World) -> None:
 
 
 group.trials |= tutorials.trials
+
+
+@group.trial(REWINDS)
+def deletion_that_waits(shop: Shop) -> None:
+    """Baton goes on recovering the service, and the same file takes the deletion back."""
+    shop.manage(synchronous=True)
+    source = shop.show()["source"]
+    shop.world.power_off("west")
+    assert "has not finished" in shop.cluster.retry("service", "delete", "shop")
+    shop.client.await_writes()
+    shop.cluster.baton("apply", "-", text=source)
+    shop.boot("west")

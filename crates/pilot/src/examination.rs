@@ -27,7 +27,7 @@ pub fn due_examinations<'a>(state: &'a State, name: &str, now: Stamp) -> Vec<&'a
 }
 
 fn can_examine(facts: &Facts<'_>, region: &str) -> bool {
-    facts.is_running(region) && facts.service.takes_clients(region)
+    facts.is_running(region) && facts.service.takes_clients(region) && !facts.service.is_released(region)
 }
 
 fn is_due(facts: &Facts<'_>, region: &str) -> bool {

@@ -19,20 +19,8 @@ use crate::{examination, poolers, traffic};
 pub(crate) fn find<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
     let (service, name) = (&facts.service, facts.service.name);
     let mut all = match why {
-        Why::Paused if let Some(pause) = &service.record.pause => return of_pause(facts, pause),
-        Why::BeingDeleted if let [(region, failure), ..] = service.due_releases()[..] => {
-            let silence = service.asked_agent(region).is_none().then_some("its agent does not answer");
-            let text = format!(
-                "{name} is deleted as soon as Baton has removed its settings from the server in {region}"
-            );
-            vec![match silence.or(failure) {
-                Some(why) => concern(
-                    true,
-                    format!("{text}, which fails: {why}. A second deletion leaves them there"),
-                    Next::Command(format!("baton service delete {name}")),
-                ),
-                None => concern(false, text, show(facts)),
-            }]
+        Why::Paused if let Some(pause) = &service.record.pause => {
+            return of_pause(facts, pause).into_iter().chain(of_deletion(facts)).collect();
         }
         Why::BeingDeleted => {
             vec![concern(
@@ -61,6 +49,7 @@ pub(crate) fn find<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
         // A keeper that is told to protect one port twice does not start.
         return all;
     }
+    all.extend(of_deletion(facts));
     all.extend(of_keepers(facts));
     all
 }
@@ -114,6 +103,25 @@ fn of_pause(facts: &Facts<'_>, Pause { operator, reason, .. }: &Pause) -> Vec<Co
     all.push(concern(false, format!("{operator} has paused {name}{reason}{outage}"), Next::Resume(name)));
     all.extend(of_sides(facts, facts.others(), own_commits));
     all
+}
+
+fn of_deletion(facts: &Facts<'_>) -> Option<Concern> {
+    let (service, name) = (&facts.service, facts.service.name);
+    service.record.unreleased.as_ref().filter(|_| !service.is_being_deleted())?;
+    let again = Next::Command(format!("baton service delete {name}"));
+    let Some(&(region, failure)) = service.due_releases().first() else {
+        return Some(concern(true, format!("the deletion of {name} waits for a closed side"), again));
+    };
+    let text =
+        format!("{name} is deleted as soon as Baton has removed its settings from the server in {region}");
+    let is_silent = service.role(region).is_none()
+        && (!service.has_agent(region) || facts.side(region).failure.is_some());
+    Some(match failure.map(str::to_owned).or_else(|| is_silent.then(|| describe(facts, region))) {
+        Some(why) => {
+            concern(true, format!("{text}, which fails: {why}. A second deletion leaves them there"), again)
+        }
+        None => concern(false, text, show(facts)),
+    })
 }
 
 fn of_keepers(facts: &Facts<'_>) -> Vec<Concern> {

@@ -65,7 +65,6 @@ pub fn can_take_over(state: &State, name: &str, region: &str, now: Stamp) -> Opt
         side.failure.is_none() && side.status.as_ref().is_some_and(|status| status.role == Role::Standby);
     Some(
         service.record.pause.is_none()
-            && !service.is_being_deleted()
             && !state.access.hosts.is_forming
             && service.has_agent(region)
             && service.may_take_over(region)

@@ -40,6 +40,8 @@ pub const RESCUE_FROM: &str = "rescue-from";
 /// Their parameter with the highest position that the primary is known to have had.
 pub const RESCUE_SEEN: &str = "rescue-seen";
 
+/// The parameter of `status` that is `true` after `release`.
+pub const IS_RELEASED: &str = "is-released";
 const KEEPER_PORT: u16 = 7005;
 
 /// The part of a service's file from which Baton keeps it serving.

@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep};
 use super::automation::{self, NameArgs, RegisterArgs, ShowArgs};
 use crate::commands::flags::{ChangeArgs, ReadArgs, parse_non_blank};
 use crate::failure::{Exit, Failure};
-use crate::output::{self, stderr};
+use crate::output::{self, Format, stderr};
 use crate::render::{Changed, ServiceSet};
 
 const KIND: &str = "service";
@@ -155,9 +155,15 @@ async fn delete(NameArgs { name, reason, change }: NameArgs) -> Result<Exit, Fai
     let changed = client.change_automation((KIND, &name), "delete", &reason, &origin).await?;
     let deadline = Instant::now() + DELETE_TIMEOUT;
     while let Ok(details) = client.get_service(&name, false).await {
-        if details.service.needs_person || Instant::now() >= deadline {
-            let why = details.service.problems.first().map_or("", |problem| &problem.what);
-            stderr::notice(&format!("warning: the deletion has not finished: {why}"), change.output.format);
+        if Instant::now() >= deadline {
+            for problem in &details.service.problems {
+                stderr::notice(&format!("warning: {}", problem.what), change.output.format);
+            }
+            if change.output.format == Format::Table {
+                return output::print_text(&format!(
+                    "the deletion of service {name} has begun, and has not finished; see `baton status {name}`\n"
+                ));
+            }
             break;
         }
         sleep(POLL_INTERVAL).await;

@@ -46,7 +46,7 @@ fn of_running(side: &Side) -> Result<Outputs> {
     );
     // A database that runs is whole, whoever has put it there.
     _ = files::unlink(&state.data.join(CREATING));
-    if !state.is_guarded {
+    if !state.is_guarded && !side.values.has(baton_plan::managed::IS_RELEASED) {
         // A server that restarts takes no writes until Baton has seen its data. A full disk must not hide its role.
         _ = session.run("SET PERSIST_ONLY super_read_only = ON");
     }

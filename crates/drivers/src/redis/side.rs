@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
 
 use anyhow::{Context, Result};
+use baton_plan::managed::IS_RELEASED;
 
 use super::config;
 use super::session::Session;
@@ -64,7 +65,7 @@ impl Side {
 
     /// Makes the server start as a replica of nobody. `examine` reports a file that cannot be written.
     pub(super) fn guard_restarts(&self) {
-        if self.is_guarded() {
+        if self.is_guarded() || self.values.has(IS_RELEASED) {
             return;
         }
         let Ok(mut file) = File::options().append(true).open(&self.config) else { return };

@@ -59,7 +59,10 @@ impl State {
     /// Whether exactly this document is registered.
     pub fn has_document(&self, document: &Document, source: &str) -> bool {
         let id = document.id();
-        self.has_source(&id, source)
+        let managed = self.records().managed(&id.name).filter(|_| id.kind == DocumentKind::Service);
+        // The same file takes a deletion back.
+        managed.is_none_or(|service| service.record.unreleased.is_none())
+            && self.has_source(&id, source)
             && match document {
                 Document::Template(_) => true,
                 Document::Plan(plan) => self.newest_version(&id.name).is_some_and(|old| old.plan == **plan),

@@ -53,6 +53,7 @@ impl ManagedState {
 
     pub(crate) fn note_release(&mut self, region: &str, failure: Option<&String>) {
         if let Some(left) = &mut self.unreleased
+            && self.tasks.is_empty()
             && left.remove(region).is_some()
             && failure.is_some()
         {
@@ -195,6 +196,10 @@ impl ManagedState {
     }
 
     pub(crate) fn begin_task(&mut self, run: &str, task: Task) {
+        if let Some(left) = &mut self.unreleased {
+            // Its verbs may bring Baton's settings back.
+            left.extend([&task.from, &task.side].map(|region| (region.clone(), None)));
+        }
         self.tasks.insert(run.to_owned(), task);
     }
 

@@ -128,9 +128,14 @@ impl<'a> ManagedService<'a> {
         if copies.is_empty() { writer } else { copies }
     }
 
-    /// Whether it only waits for its servers to be released, and for its keepers to open their ports.
+    /// Whether a side has lost Baton's settings, which neither `status` nor `guard` may bring back.
+    pub fn is_released(&self, region: &str) -> bool {
+        self.record.unreleased.as_ref().is_some_and(|left| !left.contains_key(region))
+    }
+
+    /// Whether it only waits for its keepers to open their ports. Until then, Baton recovers it as usual.
     pub fn is_being_deleted(&self) -> bool {
-        self.record.unreleased.is_some() || self.lease.is_some_and(|lease| lease.lasts_ms().is_none())
+        self.lease.is_some_and(|lease| lease.lasts_ms().is_none())
     }
 
     /// The agent of a side, if it has ever joined in that region.

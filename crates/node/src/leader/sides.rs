@@ -9,6 +9,7 @@ use baton_engine::managed::{ProgressReport, Status};
 use baton_engine::services::ManagedService;
 use baton_engine::{Command, Stamp, State};
 use baton_plan::finding::{self, Finding, FindingKind};
+use baton_plan::managed::IS_RELEASED;
 use baton_plan::params::ParamScope;
 use baton_plan::plan::Probe;
 use tokio::time::{sleep, timeout};
@@ -18,7 +19,6 @@ use crate::leader::questions::Lane;
 use crate::leader::term::LeaderTerm;
 
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
-const RELEASE_INTERVAL: Duration = Duration::from_secs(2);
 const OUTPUT_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_OUTPUT_BYTES: u32 = 256 << 10;
 
@@ -33,7 +33,7 @@ pub(super) struct SideQuestion {
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Topic {
-    /// It becomes `release` once the service is being deleted. `status` would undo that, so the two must not overlap.
+    /// A `release` that is due comes first. An earlier `status` would undo it, so the two must not overlap.
     Status,
     Findings,
     /// Of the attempt with this token.
@@ -52,9 +52,6 @@ pub(super) fn due_questions(state: &State, name: &str, now: Stamp) -> Vec<SideQu
         let attempts = side.attempts.iter().filter(|(_, verb)| verb.changes_server());
         due.extend(attempts.map(|(token, _)| (region.as_str(), Topic::Progress(*token))));
     }
-    if service.record.unreleased.is_some() {
-        due = service.due_releases().into_iter().map(|(region, _)| (region, Topic::Status)).collect();
-    }
     let questions = due.into_iter().filter_map(|(region, topic)| {
         let agent = service.asked_agent(region)?.join.instance.agent.clone();
         Some(SideQuestion { service: name.to_owned(), region: region.to_owned(), agent, topic })
@@ -66,10 +63,10 @@ impl SideQuestion {
     /// `None` if the agent has not answered. The pilot notices that by the age of the last answer.
     pub(super) async fn ask(&self, term: &LeaderTerm) -> Option<()> {
         let command = match self.topic {
-            Topic::Status if self.read(term, |service| Some(service.record.unreleased.is_some()))? => {
-                self.release(term).await?
+            Topic::Status => {
+                self.release(term).await;
+                self.status(term).await?
             }
-            Topic::Status => self.status(term).await?,
             Topic::Findings => self.findings(term).await?,
             Topic::Progress(token) => return self.follow_progress(term, token).await,
         };
@@ -90,7 +87,8 @@ impl SideQuestion {
     async fn status(&self, term: &LeaderTerm) -> Option<Command> {
         let asked = term.clock.now();
         let (query, topology) = self.read(term, |service| {
-            Some((self.query(service, &service.file.status, &[])?, service.topology))
+            let released = service.is_released(&self.region).then_some((IS_RELEASED, "true"));
+            Some((self.query(service, &service.file.status, released.as_slice())?, service.topology))
         })?;
         let answer = outputs(term.questions.query(Lane::Service, &self.agent, &query).await.ok()?);
         let answer = answer.and_then(|outputs| Status::parse(&outputs, topology));
@@ -102,23 +100,31 @@ impl SideQuestion {
         })
     }
 
-    async fn release(&self, term: &LeaderTerm) -> Option<Command> {
+    async fn release(&self, term: &LeaderTerm) -> Option<()> {
         let query = self.read(term, |service| {
             service.due_releases().iter().find(|(region, _)| *region == self.region)?;
+            service.role(&self.region).filter(|_| service.record.tasks.is_empty())?;
             self.query(service, service.file.release.as_ref()?, &[])
         })?;
         let failure = outputs(term.questions.query(Lane::Service, &self.agent, &query).await.ok()?).err();
-        if failure.is_some() {
-            sleep(RELEASE_INTERVAL).await;
-        }
-        Some(Command::RecordRelease { service: self.service.clone(), region: self.region.clone(), failure })
+
+        term.proposer
+            .propose(Command::RecordRelease {
+                service: self.service.clone(),
+                region: self.region.clone(),
+                failure,
+            })
+            .await
+            .ok()
+            .map(drop)
     }
 
     /// Removes the finding `boot-guard` together with its cause. Without an enrolled keeper, the guard would block each start.
     async fn guard(&self, term: &LeaderTerm, findings: &mut Vec<Finding>) -> Option<()> {
         let at = findings.iter().position(|one| one.name == finding::BOOT_GUARD)?;
         let query = self.read(term, |service| {
-            let (lease, place) = service.lease_of(&self.region).filter(|_| !service.is_being_deleted())?;
+            let (lease, place) =
+                service.lease_of(&self.region).filter(|_| !service.is_released(&self.region))?;
             let side = service.file.side(&self.region)?;
             (lease.has_confirmed(place) && !findings[at].is_accepted(|name| side.value(name)))
                 .then_some(())?;

@@ -207,7 +207,7 @@ impl State {
         };
         let left = service.record.sides.iter().filter(|(region, side)| match &service.record.unreleased {
             None => side.status.is_some(),
-            Some(left) => left.get(*region) == Some(&None) && service.asked_agent(region).is_some(),
+            Some(left) => left.get(*region) == Some(&None) && service.role(region).is_some(),
         });
         let left = left.map(|(region, _)| region.clone()).collect();
         self.services.change_managed(at, name, None, |record| record.await_release(left));
@@ -231,7 +231,9 @@ impl State {
     pub(crate) fn finish_deletion(&mut self, at: Moment, name: &str) {
         let is_due = self.records().managed(name).is_some_and(|service| match service.lease {
             Some(lease) => {
-                lease.lasts_ms().is_some() && service.is_being_deleted() && service.due_releases().is_empty()
+                lease.lasts_ms().is_some()
+                    && service.record.unreleased.is_some()
+                    && service.due_releases().is_empty()
             }
             None => service.file.has_data(),
         });

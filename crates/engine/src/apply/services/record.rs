@@ -34,7 +34,10 @@ impl State {
         let name = &service.about.name;
         let is_new = self.service(name).is_none();
         if self.service(name).is_none_or(|(old, _)| old != service)
-            || self.records().managed(name).is_some_and(|old| old.is_being_deleted())
+            || self
+                .records()
+                .managed(name)
+                .is_some_and(|old| old.is_being_deleted() || old.record.unreleased.is_some())
         {
             if service.managed.is_some() || self.services.is_managed(name) {
                 self.check_managed_file(service)?;

@@ -165,6 +165,9 @@ impl OperatorService {
             Some(known) => self.require_role_for(caller, "operator", &known.automation)?,
             None => self.require_author_of_registered(caller, kind, &name)?,
         }
+        if kind == Kind::Service && change == AutomationChange::Delete {
+            self.require_holder(&*self.require_leader()?, &name, "deleted").await?;
+        }
         let request = without_roles(request_id, operator);
         let warnings = match kind {
             Kind::Service => self.cluster.read(|state| state.service_deletion_warnings(&name)),

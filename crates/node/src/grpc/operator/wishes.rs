@@ -51,7 +51,7 @@ impl OperatorService {
         let salt = random_id().map_err(|error| Status::internal(error.to_string()))?;
         let (request, is_pause) = (without_roles(request_id, operator), wish == Wish::Pause);
         if is_pause {
-            self.require_holder(&term, &name).await?;
+            self.require_holder(&term, &name, "paused").await?;
         }
         let (revision, answer) =
             self.propose(Command::Wish { request, service: name.clone(), wish, reason, salt }).await?;
@@ -70,15 +70,20 @@ impl OperatorService {
         Ok(response)
     }
 
-    /// A keeper that has just died cannot learn of a pause. Its lease would run out, and nothing would fail over.
-    async fn require_holder(&self, term: &LeaderTerm, name: &str) -> Result<(), Status> {
+    /// A keeper that has just died cannot learn of a pause or a deletion. Its lease would run out, and nothing would fail over.
+    pub(super) async fn require_holder(
+        &self,
+        term: &LeaderTerm,
+        name: &str,
+        change: &str,
+    ) -> Result<(), Status> {
         let (since_ms, deadline) = (term.clock.now().time_ms, Instant::now() + HOLDER_TIMEOUT);
         while let Some(holder) = self.cluster.read(|state| timed_holder(state, name))
             && !keepers::is_heard_since(term, name, &holder, since_ms)
         {
             if Instant::now() >= deadline {
                 return Err(Status::aborted(format!(
-                    "{name} was not paused, because the keeper of its primary in {holder} does not answer, and its lease is about to run out; see `baton status`, and try again"
+                    "{name} was not {change}, because the keeper of its primary in {holder} does not answer, and its lease is about to run out; see `baton status`, and try again"
                 )));
             }
             sleep(POLL_INTERVAL).await;
