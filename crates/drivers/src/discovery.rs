@@ -47,6 +47,8 @@ pub struct Server {
     pub histories: BTreeSet<String>,
     /// Whether it takes writes.
     pub is_primary: bool,
+    /// Whether its commits wait for a copy.
+    pub is_synchronous: bool,
     /// The values of its side that the driver would not find by itself.
     pub values: BTreeMap<String, String>,
     /// What a person must change before Baton can manage it.

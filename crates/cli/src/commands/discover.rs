@@ -7,7 +7,6 @@ use baton_client::Client;
 use baton_drivers::discovery::{Answer, Question};
 
 use crate::arguments::connection::Connection;
-use crate::arguments::region_name;
 use crate::failure::{Exit, Failure};
 use crate::host::databases::{self, Survey};
 use crate::host::layout::Layout;
@@ -20,7 +19,7 @@ const DISCOVER_TIMEOUT: Duration = Duration::from_mins(1);
 #[derive(Debug, clap::Args)]
 pub(crate) struct DiscoverArgs {
     /// The name of the service, if one database is found [default: that of its driver]
-    #[arg(value_parser = region_name::new)]
+    #[arg(value_parser = super::keeper::parse_service)]
     name: Option<String>,
     /// Only the database with a server on this port
     #[arg(long)]

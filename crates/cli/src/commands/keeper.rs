@@ -198,7 +198,7 @@ impl StartArgs {
     }
 }
 
-fn parse_service(text: &str) -> Result<String, &'static str> {
+pub(super) fn parse_service(text: &str) -> Result<String, &'static str> {
     let is_allowed = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit() || letter == '-';
     match (1..=MAX_NAME_BYTES).contains(&text.len()) && text.chars().all(is_allowed) {
         true => Ok(text.to_owned()),

@@ -51,7 +51,7 @@ impl Database<'_> {
         });
         let why = match self.0.iter().filter(|(_, server)| server.is_primary).count() {
             _ if let Some((name, _)) = service => return Some(format!("is the service {name}")),
-            0 => "has its primary on none of the hosts",
+            0 => "has its primary on none of the hosts, or has not copied it yet",
             2.. => "has several primaries",
             _ if self.0.len() == 1 => "has no copy",
             _ if BTreeSet::from_iter(self.0.iter().map(|(host, _)| &host.region)).len() < self.0.len() => {
@@ -94,6 +94,7 @@ impl Survey<'_> {
         shared.retain(|name, value| {
             database.0.iter().all(|(_, server)| server.values.get(name) == Some(value))
         });
+        shared.extend(database.0[0].1.is_synchronous.then(|| ("synchronous".to_owned(), true.to_string())));
         shared.extend(self.question.user.clone().map(|user| ("user".to_owned(), user)));
         if self.needs_password(database) {
             let file = self.question.secrets.join(self.question.secret_of(database.driver()));
@@ -213,6 +214,6 @@ fn with<'a>(values: impl Iterator<Item = (&'a String, &'a String)>) -> Option<St
 /// A string of JSON is one of YAML too.
 fn scalar(text: &str) -> String {
     let is_plain = text.chars().all(|sign| sign.is_ascii_alphanumeric() || "/._-".contains(sign))
-        && !["", "-", "null", "true", "false"].contains(&text);
+        && !["", "-", "null"].contains(&text);
     if is_plain { text.to_owned() } else { serde_json::Value::from(text).to_string() }
 }

@@ -54,6 +54,8 @@ pub(crate) fn describe(
         login_rules: Some((Launcher::without_systemd(&side)?.setting("hba_file")?.into(), reload)),
         ..Server::default()
     };
+    let awaited = Launcher::without_systemd(&side)?.setting(super::synchronous::STANDBY_NAMES)?;
+    server.is_synchronous = server.is_primary && !awaited.is_empty();
     server.set("port", port, port == side.values.get("port"));
     server.set("owner", &owner, owner == side.values.get("owner"));
     server.set("data", data, find_data(port).is_ok_and(|found| files::is_same(&found, data)));

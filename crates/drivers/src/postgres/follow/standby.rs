@@ -35,6 +35,8 @@ pub(super) struct Standby<'a> {
     primary: &'a Primary,
     name: String,
     slot: String,
+    /// The slot that it has used so far, if that is another. Nothing would ever release its log.
+    former_slot: Option<String>,
     delay: Duration,
     needs_restart: bool,
     /// The primary's time before the server connects.
@@ -109,6 +111,10 @@ impl<'a> Standby<'a> {
                 format!("pgbackrest {flags} --pg1-path=\"$PWD\" archive-get %f \"%p\""),
             ));
         }
+        // A new copy has the settings of the primary, whose slot may belong to another standby by now.
+        let is_receiving = side.is_receiving();
+        let former_slot = Some(launcher.setting("primary_slot_name")?)
+            .filter(|former| is_receiving && ![slot.as_str(), ""].contains(&former.as_str()));
         AutoConf::edit(side, |file| changes.iter().for_each(|(name, value)| file.set(name, value)))?;
         let delay = Duration::from_millis(launcher.setting("recovery_min_apply_delay")?.parse()?);
         let standby = Standby {
@@ -116,6 +122,7 @@ impl<'a> Standby<'a> {
             primary,
             name,
             slot,
+            former_slot,
             delay,
             needs_restart,
             since: primary.session.get("now()")?,
@@ -195,6 +202,7 @@ impl<'a> Standby<'a> {
         })?;
         if streams {
             self.resume_awaited_slot()?;
+            self.former_slot.iter().try_for_each(|name| slots::drop_unused(&self.primary.session, name))?;
         }
         Ok(streams)
     }

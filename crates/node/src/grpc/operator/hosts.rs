@@ -41,7 +41,7 @@ impl OperatorService {
         let InviteHostRequest { request_id, operator, digest, within_ms, issuer } = request;
         self.require_hosts().await?;
         if !(1..=MAX_INVITATION_MS).contains(&within_ms) {
-            return Err(Status::invalid_argument("an invitation is valid for 30 days at most"));
+            return Err(Status::invalid_argument("an invitation is valid for 1ms to 30 days"));
         }
         // Each attempt has another expiry, so only its secret shows that it is the same request.
         if self.cluster.read(|state| !state.access.hosts.invitations.contains_key(&digest)) {
@@ -270,7 +270,7 @@ fn views(state: &State) -> Vec<HostView> {
             name,
             HostView {
                 address: Some(address.clone()),
-                coordinator: coordinator.as_ref().map(|(id, _)| *id),
+                coordinator: coordinator.as_ref().map(|(id, _)| *id).filter(|id| !state.retired.contains(id)),
                 ..view(name, region)
             },
         );
