@@ -83,7 +83,7 @@ pub(crate) enum Command {
     /// Run one coordinator
     Server(server::ServerArgs),
     /// Run an agent, or manage the agents of a cluster
-    Agent(agent::AgentArgs),
+    Agent(Box<agent::AgentArgs>),
     /// Run a keeper, which closes the ports of a service on this host when its lease ends
     Keeper(keeper::KeeperArgs),
     /// Show what is down, what Baton is doing, and what needs a person
@@ -178,7 +178,7 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
         Command::Discover(arguments) => discover::run(arguments).await,
         Command::Host(arguments) => host::run(arguments).await,
         Command::Server(arguments) => server::run(arguments).await,
-        Command::Agent(arguments) => agent::run(arguments).await,
+        Command::Agent(arguments) => agent::run(*arguments).await,
         Command::Keeper(arguments) => keeper::run(arguments).await,
         Command::Status(arguments) => status::run(arguments).await,
         Command::Apply(arguments) => apply::run(arguments).await,

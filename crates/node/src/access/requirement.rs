@@ -220,7 +220,7 @@ mod tests {
     }
 
     /// The requirement of each RPC, and whether it changes anything.
-    const PINNED: [(Requirement, bool, &str); 15] = [
+    const PINNED: [(Requirement, bool, &str); 17] = [
         (Requirement::Nothing, false, "GetProvider"),
         (Requirement::Nothing, true, "Enroll RenewCertificate JoinHost"),
         (Requirement::Agent, true, "LeaveHost"),

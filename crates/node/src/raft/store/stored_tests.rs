@@ -640,11 +640,25 @@ fn manage_notes(writer: &mut Writer) {
             .expect("it is taken");
         let (from, to, lineage, asked) = ("east".into(), "west".into(), "1/2".into(), writer.state.stamp);
         let transfer = managed::Transfer { from, to, lineage, position: 5, seen: 6, asked }.into();
-        let result =
-            managed::TransferResult { end: Some(7), is_damaged: true, bytes: 9, failure: Some("why".into()) };
-        writer
-            .apply(Command::RecordRescue { service: "notes".into(), transfer, result })
-            .expect("it is taken");
+        let result = managed::TransferResult {
+            end: Some(7),
+            is_damaged: true,
+            bytes: 9,
+            failure: Some("why".into()),
+            is_unanswered: false,
+        };
+        for command in [
+            Command::RecordRescue { service: "notes".into(), transfer, result },
+            Command::RecordRelease {
+                service: "notes".into(),
+                region: "west".into(),
+                failure: Some("why".into()),
+            },
+            Command::RecordPooler { service: "notes".into(), index: 0, state: managed::PoolerState::Held(3) },
+        ] {
+            writer.apply(command).expect("it is taken");
+        }
+        add_hosts(writer);
     }
     let page = Some(Question { text: "it is down".into(), next: "baton service show notes".into() });
     let orders = vec![
@@ -663,6 +677,34 @@ fn manage_notes(writer: &mut Writer) {
 }
 
 /// Leaves an outage with a receipt, an open outage, and a failing canary.
+fn add_hosts(writer: &mut Writer) {
+    use baton_engine::access::hosts::{Applicant, Host, HostChange, HostInvitation};
+    let invite = |digest: &str| {
+        HostChange::Invite(
+            digest.into(),
+            HostInvitation { until_wall_ms: i64::MAX, by: "ana".into(), issuer: Some("issuer".into()) },
+        )
+    };
+    let join = |word: &str| {
+        let [region, site, address, claim] = [word; 4].map(str::to_owned);
+        let host =
+            Host { region, site, address, claim, coordinator: Some((20, "address".into())), issuer: None };
+        HostChange::Join(Applicant { digest: word.into(), name: None, host, founds: word == "a" })
+    };
+    for change in [
+        invite("a"),
+        invite("b"),
+        invite("c"),
+        join("a"),
+        join("b"),
+        HostChange::Retire("b-1".into()),
+        HostChange::Formed,
+    ] {
+        let (request, change) = (writer.request(), AccessChange::Host(change.into()));
+        writer.apply(Command::ChangeAccess { request, change }).expect("the hosts change");
+    }
+}
+
 fn watch_clients(writer: &mut Writer) {
     use baton_engine::clients::{CanaryFailure, CanaryResult, ClientNews, Receipt, Span, Trace};
     let (at, sender) = (writer.state.stamp, String::from("north"));
