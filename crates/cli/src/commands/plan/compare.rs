@@ -40,7 +40,7 @@ pub(crate) struct CompareArgs {
     /// The expected number of outages per year
     #[arg(long, value_name = "N", default_value = "1", value_parser = parse_amount)]
     outages: f64,
-    /// The monthly cost of a plan's standby; may be repeated
+    /// A monthly cost of a plan's standby; several for one plan are added up
     #[arg(long, value_name = "PLAN=AMOUNT", value_parser = parse_running_cost)]
     running_cost: Vec<(String, f64)>,
     #[command(flatten)]
@@ -90,7 +90,11 @@ pub(crate) async fn run(arguments: CompareArgs) -> Result<Exit, Failure> {
         let prediction = forecast(&setup, Some(DRAWS), SEED, &only_times);
         let prediction = prediction.map_err(|why| Failure::usage(format!("{}: {why}", plan.name)))?;
         let is_this = |named: &str| named == *name || named == plan.name;
-        let monthly = running_cost.iter().find(|(named, _)| is_this(named)).map(|(_, amount)| amount);
+        let monthly = running_cost
+            .iter()
+            .filter(|(named, _)| is_this(named))
+            .map(|(_, amount)| *amount)
+            .reduce(|sum, amount| sum + amount);
         #[expect(clippy::cast_precision_loss, reason = "milliseconds of days")]
         let cost_an_outage = outage_cost.map(|an_hour| an_hour * prediction.takes.p50_ms as f64 / HOUR_MS);
         let running_cost_a_year = monthly.map(|monthly| monthly * MONTHS);
