@@ -15,8 +15,9 @@ pub(super) fn facts(report: &Report) -> Vec<(&'static str, String)> {
         ("mode", format!("{}{}", report.mode, if report.drill { ", a drill" } else { "" })),
         ("started", format!("{} by {}", or_dash(report.started_at), report.operator)),
         ("ended", or_dash(report.ended_at)),
-        ("recovery took", objective(report)),
+        (if report.canary.is_some() { "the steps took" } else { "recovery took" }, objective(report)),
     ];
+    facts.splice(..0, report.canary.clone().map(|found| ("clients", found)));
     if let Some(since_outage_ms) = report.since_outage_ms.filter(|_| report.recovered) {
         facts.push(("since the outage began", describe(since_outage_ms)));
     }

@@ -70,6 +70,9 @@ pub struct Report {
     pub ended_at: Option<Time>,
     /// Whether the recovery was completed. If not, `recovery_ms` is the time of the run.
     pub recovered: bool,
+    /// What the canary of a drill has found: the gap and the lost writes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub canary: Option<String>,
     /// How long the recovery took.
     pub recovery_ms: u64,
     /// The same time since the start of the outage, if the run began during one.
@@ -201,6 +204,9 @@ impl Report {
             started_at: run.started_at,
             ended_at: run.ended_at,
             recovered: run.recovery.over,
+            canary: run
+                .canary_step()
+                .and_then(|step| step.outputs.get("summary").or(step.reason.as_ref()).cloned()),
             recovery_ms: run.recovery.elapsed_ms,
             since_outage_ms: run.recovery.since_outage_ms,
             data_loss: DataLoss::new(plan, run, events),

@@ -115,11 +115,13 @@ impl DrillCanary {
             self.file.targets.iter().map(String::as_str).filter(|target| !has_succeeded(target)),
         )
         .join(" and ");
-        let overlap = match overlap_ms {
-            0 if !idle.is_empty() => format!("no two targets succeeded together, and {idle} never succeeded"),
+        let mut overlap = match overlap_ms {
             0 => "no two targets succeeded together".to_owned(),
             ms => format!("several targets succeeded together for {}", rules.describe_duration(ms)),
         };
+        if !idle.is_empty() && (overlap_ms == 0 || rules.names_idle_targets()) {
+            overlap += &format!(", and {idle} never succeeded");
+        }
         let limit = |value: u64, most: Option<u64>, text: fn(Rules, u64) -> String| {
             most.filter(|most| value > *most).map(|most| text(rules, most))
         };
