@@ -217,11 +217,25 @@ mod tests {
     fn a_server_is_found_by_the_names_of_the_columns() {
         assert_eq!(
             parse_server_state(ANSWER, "a"),
-            Some(State { operational: 2, admin: 0, weight: 1, full_weight: 5, is_checked: true })
+            Some(State {
+                operational: 2,
+                admin: 0,
+                weight: 1,
+                full_weight: 5,
+                is_checked: true,
+                has_agent: false
+            })
         );
         assert_eq!(
             parse_server_state(ANSWER, "b"),
-            Some(State { operational: 0, admin: 5, weight: 1, full_weight: 1, is_checked: false })
+            Some(State {
+                operational: 0,
+                admin: 5,
+                weight: 1,
+                full_weight: 1,
+                is_checked: false,
+                has_agent: false
+            })
         );
         assert_eq!(parse_server_state(ANSWER, "z"), None);
         assert_eq!(parse_server_state("Can't find backend.\n", "a"), None);

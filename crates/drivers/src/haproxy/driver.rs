@@ -20,6 +20,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// What one balancer knows about the side.
 struct Sample {
+    balancer: String,
     share: u32,
     is_manual: bool,
     serves: bool,
@@ -88,7 +89,11 @@ fn status(balancers: &[Socket<'_>], stage: Stage<'_>) -> Result<String, String> 
     let sum = |count: fn(&Sample) -> u64| {
         samples.iter().map(count).fold(0, u64::saturating_add).min(u32::MAX.into())
     };
-    let warnings = missing.into_iter().chain(samples.iter().filter_map(|one| one.warning.clone()));
+    let cut_off = samples.iter().filter(|one| role == "primary" && one.share == 100 && !one.serves);
+    let cut_off =
+        cut_off.map(|one| format!("{}: all servers of {} are down there", one.balancer, stage.target));
+    let warnings =
+        missing.into_iter().chain(cut_off).chain(samples.iter().filter_map(|one| one.warning.clone()));
     Ok(format!(
         "role={role}\nshare={}\nmanual={}\nrequests={}\nerrors={}\nwarning={}\n",
         Vec::from_iter(shares.iter().map(u32::to_string)).join(","),
@@ -112,6 +117,7 @@ fn sample(balancer: Socket<'_>, first: &Backend<'_>) -> Sample {
         .stray()
         .map(|one| format!("{}: the server {} has no side's region in its name", balancer.address, one.name));
     Sample {
+        balancer: balancer.address.to_owned(),
         share: last.share(),
         is_manual: last.is_manual(),
         serves: last.serves(),

@@ -1,6 +1,7 @@
 //! Reads and sets the shares of regions at one balancer, for the driver `haproxy`.
 //!
 //! A server that Baton drains is in maintenance and has the weight 0. One with only one of the two is a person's, and stays out.
+//! An empty slot counts as in, so that it has the right weight when DNS fills it.
 
 use super::stage::{Role, Server, Stage, find_region, scale};
 
@@ -11,11 +12,11 @@ pub(super) struct Backend<'a> {
 }
 
 fn is_in(server: &Server) -> bool {
-    !server.state.is_out() && server.state.weight > 0
+    !server.state.is_taken_out() && server.state.weight > 0
 }
 
 fn is_drained(server: &Server) -> bool {
-    server.state.is_out() && server.state.weight == 0
+    server.state.is_taken_out() && server.state.weight == 0
 }
 
 impl Backend<'_> {
@@ -89,6 +90,13 @@ impl Backend<'_> {
                 .join(";"),
             },
         );
-        Ok(rescaled.chain(own).collect())
+        // An `agent-check` would undo a drain and each stage.
+        let switch = if to < 100 { "disable" } else { "enable" };
+        let agents = self.own().filter(|one| one.state.has_agent && (is_in(one) || is_drained(one)));
+        Ok(agents
+            .map(|one| format!("{switch} agent {backend}/{}", one.name))
+            .chain(rescaled)
+            .chain(own)
+            .collect())
     }
 }

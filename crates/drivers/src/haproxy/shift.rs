@@ -155,8 +155,12 @@ impl<'a> Shift<'a> {
 
 pub(super) fn read_servers(balancer: Socket<'_>, stage: Stage<'_>) -> Result<Vec<Server>, String> {
     let ask = |command: String| balancer.send(&command).ok().filter(|answer| !answer.trim().is_empty());
-    let servers = ask(format!("show servers state {}", stage.backend))
-        .and_then(|states| stage.parse(&states, &ask(format!("show stat {} 4 -1", stage.backend))?));
+    let servers = ask(format!("show servers state {}", stage.backend)).and_then(|states| {
+        // A frontend may have the same name, so the number of the backend is safer.
+        let number = states.lines().skip(2).find_map(|line| line.split(' ').next()?.parse::<u32>().ok());
+        let backend = number.map_or_else(|| stage.backend.to_owned(), |number| number.to_string());
+        stage.parse(&states, &ask(format!("show stat {backend} 4 -1"))?)
+    });
     servers.ok_or_else(|| format!("{} does not answer", balancer.address))
 }
 

@@ -6,8 +6,8 @@ use super::stage;
 pub const MAINT: u32 = 0x01 | 0x02 | 0x20;
 /// Those of a server that drains.
 pub const DRAIN: u32 = 0x08 | 0x10;
-/// Set if the configuration disables the server. It stays when the server is enabled.
-const CONFIGURED_MAINT: u32 = 0x04;
+/// The bits that a command sets. HAProxy sets the others itself, as for a name that does not resolve.
+const FORCED: u32 = 0x01 | 0x08;
 /// A bit of the state of its health check.
 const CHECK_ENABLED: u32 = 0x04;
 /// The operational state of a server that is down.
@@ -29,12 +29,19 @@ pub struct State {
     pub full_weight: u32,
     /// Whether it has a health check.
     pub is_checked: bool,
+    /// Whether it has an `agent-check`, which can change its weight and its state.
+    pub has_agent: bool,
 }
 
 impl State {
     /// Whether it drains, or is in maintenance.
     pub fn is_out(self) -> bool {
-        self.admin & !CONFIGURED_MAINT != 0
+        self.admin & (MAINT | DRAIN) != 0
+    }
+
+    /// Whether Baton or a person has taken it out.
+    pub fn is_taken_out(self) -> bool {
+        self.admin & FORCED != 0
     }
 
     /// Whether it gets new requests.
@@ -58,6 +65,7 @@ pub fn parse_servers(answer: &str) -> impl Iterator<Item = (&str, State)> {
             weight: weight("srv_uweight")?,
             full_weight: weight("srv_iweight")?,
             is_checked: number("srv_check_state")? & CHECK_ENABLED != 0,
+            has_agent: number("srv_agent_state").is_some_and(|state| state != 0),
         };
         Some((field("srv_name")?, state))
     })
