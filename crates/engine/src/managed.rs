@@ -37,7 +37,7 @@ pub use pooler::PoolerState;
 pub use progress::{Progress, ProgressReport};
 pub(crate) use rescue::describe_shortfall;
 pub use rescue::{Transfer, TransferResult};
-pub use share::{FULL_SHARE, Share, Traffic};
+pub use share::{FULL_SHARE, Overload, Share, Traffic};
 pub(crate) use state::{Acceptance, ShareChange};
 pub use state::{EndedTask, Examination, ManagedState, Pause, Relation, SideState, StatusFailure, Task};
 pub use status::{Commits, Rescuable, Role, Status};

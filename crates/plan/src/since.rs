@@ -337,6 +337,8 @@ changes! {
     HOSTS = 7 => has_hosts;
     /// A planned move holds the poolers of its service.
     POOLERS = 7 => holds_poolers;
+    /// A drain that has overloaded the other sides is remembered.
+    OVERLOADS = 7 => remembers_overloads;
     /// The verdict of a drill names each target that has never succeeded.
     IDLE_TARGETS = 7 => names_idle_targets;
     /// Verbs can report their progress, and a promotion that stands still can be ended.

@@ -4,11 +4,13 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
+use baton_plan::stored::since_7;
 use serde::{Deserialize, Serialize};
 
 /// A side with all of its usual traffic has this share.
 pub const FULL_SHARE: u8 = 100;
 const MAX_COUNTS: usize = 15;
+const LOAD_ANSWERS: usize = 3;
 const MAX_DRAINS: usize = 4;
 
 /// What `status` says about the traffic of a side.
@@ -43,12 +45,34 @@ pub struct Share {
     pub judged_ms: u64,
     /// The requests and the errors of the latest answers since it was last drained.
     pub counts: VecDeque<(u32, u32)>,
+    /// How the other sides fared when the pilot had to take its last drain back.
+    #[serde(with = "since_7")]
+    pub overload: Option<Overload>,
+}
+
+/// The traffic of the other sides just after a drain that has made them sick.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Overload {
+    /// When the drain was taken back.
+    pub at_ms: u64,
+    /// Those of [`Share::load`], added up.
+    pub requests: u64,
+    /// See `requests`.
+    pub errors: u64,
 }
 
 impl Share {
     /// Whether it should get traffic, if that is known.
     pub fn is_in(&self) -> Option<bool> {
         self.percent.map(|percent| percent > 0)
+    }
+
+    /// The requests and the errors of these sides in their last few answers.
+    pub fn load<'a>(sides: impl Iterator<Item = &'a Share>) -> (u64, u64) {
+        let latest = sides.flat_map(|side| side.counts.iter().rev().take(LOAD_ANSWERS));
+        latest.fold((0, 0), |(requests, errors), (more, failed)| {
+            (requests + u64::from(*more), errors + u64::from(*failed))
+        })
     }
 
     /// A side that is out when Baton first sees it stays out, because a person may have drained it.
@@ -69,6 +93,7 @@ impl Share {
             Some(person) => {
                 self.drained_by = (percent == 0).then(|| person.to_owned());
                 self.drains_ms.clear();
+                self.overload = None;
                 self.judged_ms = now_ms;
             }
             None if percent == 0 && self.percent != Some(0) => self.drains_ms.push_back(now_ms),

@@ -128,6 +128,13 @@ fn share(side: Side<'_>) -> Option<Concern> {
                 side.is_sick() && side.judged_for_ms().min(facts.needs_served_for_ms()) >= PATIENCE_MS,
             );
             match side.has_relief() {
+                true if let Some(then) = side.overload() => {
+                    let percent = then.errors * 100 / then.requests.max(1);
+                    let text = format!(
+                        "{text}. Baton leaves it in, because the other sides could not carry this load: {percent} % of all requests failed after its last drain. Repair it, or give them room and drain it yourself"
+                    );
+                    concern(true, text, shift(side, Next::Leave))
+                }
                 true => {
                     let asks = side.is_sick() && !facts.service.file.is_automatic;
                     // Baton's own drain may only just have become possible.

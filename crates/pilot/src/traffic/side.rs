@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use baton_engine::managed::{FULL_SHARE, Role, Share, Traffic};
+use baton_engine::managed::{FULL_SHARE, Overload, Role, Share, Traffic};
 use baton_plan::managed::MAX_ERRORS;
 
 use crate::facts::{Facts, MINUTE_MS};
@@ -17,6 +17,8 @@ const DEFAULT_MAX_ERRORS: u64 = 5;
 const CONFIRM_MS: u64 = 5000;
 /// Another side is clearly better if it has this many times fewer errors.
 const BETTER_BY: u64 = 3;
+/// The other sides may have grown after this time.
+const OVERLOAD_MEMORY_MS: u64 = 60 * MINUTE_MS;
 /// For how long a side must be healthy after its first drain within an hour, and after each further one.
 const PROBATIONS_MS: [u64; 4] = [MINUTE_MS, 5 * MINUTE_MS, 15 * MINUTE_MS, 30 * MINUTE_MS];
 
@@ -119,6 +121,20 @@ impl<'a> Side<'a> {
     /// Whether the pilot may give it more traffic.
     pub(super) fn may_return(self) -> bool {
         !self.is_full() && self.is_healthy() && self.share.drained_by.is_none() && !self.is_manual()
+    }
+
+    /// The result of an earlier drain, if it would make things worse again: the load has not fallen by a third, and fewer requests fail now.
+    pub(super) fn overload(self) -> Option<Overload> {
+        let then = self.share.overload.filter(|then| self.facts.now_ms < then.at_ms + OVERLOAD_MEMORY_MS)?;
+        let (load, _) = Share::load(sides(self.facts).map(|side| side.share));
+        let (requests, errors) =
+            sides(self.facts).map(Side::counts).fold((0, 0), |sum, own| (sum.0 + own.0, sum.1 + own.1));
+        let is_better_now =
+            u128::from(errors) * u128::from(then.requests) < u128::from(then.errors) * u128::from(requests);
+        (matches!(self.symptom(), Some(Symptom::Errors { .. }))
+            && load * 3 >= then.requests * 2
+            && is_better_now)
+            .then_some(then)
     }
 
     /// Whether another side takes all of its own traffic, and is proven not to have the symptom of this one.

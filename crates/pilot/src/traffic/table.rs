@@ -47,7 +47,9 @@ fn rescue<'a>(facts: &Facts<'a>) -> Verdict<'a> {
 }
 
 fn drain<'a>(facts: &Facts<'a>) -> Verdict<'a> {
-    let is_needed = |side: Side<'_>| side.share.is_in() == Some(true) && side.is_sick() && side.has_relief();
+    let is_needed = |side: Side<'_>| {
+        side.share.is_in() == Some(true) && side.is_sick() && side.has_relief() && side.overload().is_none()
+    };
     first(facts, Why::Sick, |side| (facts.service.file.is_automatic && is_needed(side)).then_some(0))
 }
 

@@ -5,9 +5,12 @@ use baton_plan::params::is_in_site;
 
 use crate::agents::state::Agent;
 use crate::log::{Mode, Moment, MoveRequest, MoveResult, Rejection, Request, SYSTEM_OPERATOR, ServiceMove};
-use crate::managed::{FULL_SHARE, ShareChange, Task};
+use crate::managed::{FULL_SHARE, Overload, Share, ShareChange, Task};
 use crate::services::managed::ManagedService;
 use crate::state::State;
+
+/// Errors that begin later after a drain have another cause.
+const OVERLOAD_MS: u64 = 60_000;
 
 impl State {
     /// Records the share, and starts the run that sets it. Without a request, the pilot wants it.
@@ -32,6 +35,8 @@ impl State {
             share: Some(ShareChange { percent, agent: runner.join.instance.agent.clone() }),
             ..Task::new(job, &runner.join.region, region, now_ms)
         };
+        let is_taken_back = request.is_none() && percent == FULL_SHARE && self.rules().remembers_overloads();
+        let overload = overload(&service, region, now_ms).filter(|_| is_taken_back);
         let earlier =
             service.record.tasks.iter().filter(|(id, task)| task.side == region && self.goes_on(id));
         let earlier = Vec::from_iter(earlier.map(|(id, _)| id.clone()));
@@ -45,10 +50,23 @@ impl State {
         self.services.change_managed(at, name, Some(&run), |record| {
             if let Some(side) = record.sides.get_mut(region) {
                 side.share.set(percent, person, now_ms);
+                side.share.overload = overload.or(side.share.overload);
             }
         });
         Ok(run)
     }
+}
+
+/// The traffic of the other sides, if they serve with errors soon after the pilot has drained this one.
+fn overload(service: &ManagedService<'_>, region: &str, now_ms: u64) -> Option<Overload> {
+    let own = &service.record.sides.get(region)?.share;
+    let (requests, errors) = Share::load(service.record.sides.values().map(|side| &side.share));
+    let is_recent = own.percent == Some(0) && now_ms < own.drains_ms.back()? + OVERLOAD_MS;
+    (is_recent && errors > 0 && service.keeps_traffic(|other| other == region)).then_some(Overload {
+        at_ms: now_ms,
+        requests,
+        errors,
+    })
 }
 
 /// The changes that a request needs. `--home` returns the sides whose regions answer.
