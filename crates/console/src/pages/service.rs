@@ -95,12 +95,13 @@ impl Data {
             parts.iter_mut().filter(|part| part.id != "lead").for_each(Part::clear);
         }
         let arrange = |parts: &[maud::Markup]| {
-            let [stale, lead, trouble, sides, outages, decisions, needs, recoveries, file] = parts else {
+            let [stale, lead, trouble, sides, outages, decisions, poolers, needs, recoveries, file] = parts
+            else {
                 return html! {};
             };
             html! {
                 (stale) (lead) (trouble)
-                div class="half service" { div class="stack" { (sides) (outages) } div class="stack" { (decisions) (needs) (recoveries) (file) } }
+                div class="half service" { div class="stack" { (sides) (outages) } div class="stack" { (decisions) (poolers) (needs) (recoveries) (file) } }
             }
         };
         RenderedPage { arrange, ..RenderedPage::new(&title, parts) }
@@ -139,7 +140,7 @@ impl Data {
 
 fn render_poolers(service: &Service) -> Part {
     if service.poolers.is_empty() {
-        return Part::new("poolers", html! { div id="poolers" {} });
+        return Part::new("poolers", html! { div id="poolers" hidden {} });
     }
     let rows = service
         .poolers
