@@ -89,7 +89,7 @@ pub async fn serve(
     Ok(())
 }
 
-/// Clients believe the first answer. So without a leader, the last primary counts only while it answers as one.
+/// Clients believe the first answer. So without a leader, the last primary or one of its last copies must answer as the primary.
 async fn follow(
     settings: Arc<Settings>,
     mut directory: watch::Receiver<Directory>,
@@ -99,18 +99,29 @@ async fn follow(
     let address = |side: &BTreeMap<String, String>| {
         ["host", "port"].map(|name| side.get(name).cloned().unwrap_or_default())
     };
+    let mut last_copies = Vec::new();
     loop {
         let Directory { primaries, copies, is_current } = directory.borrow_and_update().clone();
+        if is_current {
+            last_copies.clone_from(&copies);
+        }
         let judged = primaries.into_iter().map(|(service, side)| {
+            let successors = last_copies.iter().filter(|(own, _)| *own == service).map(|(_, copy)| copy);
+            let candidates = Vec::from_iter([&side].into_iter().chain(successors).cloned());
             let copies =
                 copies.iter().filter(|(own, _)| *own == service).map(|(_, copy)| address(copy)).collect();
             async move {
                 let password =
                     || side.get("client-password").and_then(|place| read(place).ok()).unwrap_or_default();
-                let is_up = is_current
-                    || timeout(PROBE_TIMEOUT, Connection::finds_primary(&side, &password())).await
-                        == Ok(Some(true));
-                (service, Primary { address: address(&side), is_up, copies })
+                for one in candidates {
+                    if is_current
+                        || timeout(PROBE_TIMEOUT, Connection::finds_primary(&one, &password())).await
+                            == Ok(Some(true))
+                    {
+                        return (service, Primary { address: address(&one), is_up: true, copies });
+                    }
+                }
+                (service, Primary { address: address(&side), is_up: false, copies })
             }
         });
         let mut all = Primaries::from_iter(JoinSet::from_iter(judged).join_all().await);

@@ -14,6 +14,8 @@ const VERSION: &str = "7.0.0";
 const OTHER_SENTINELS: usize = 2;
 const WRONG_PASSWORD: Reply = Error("WRONGPASS the password of this sentinel is another one");
 const NO_LOGIN: Reply = Error("NOAUTH this sentinel needs a password");
+/// Some clients ask the next sentinel only after an error, and redis-py survives only this kind.
+const ASK_ANOTHER: Reply = Error("LOADING this agent knows no primary; ask another one");
 
 /// By the name of the service.
 pub(super) type Primaries = BTreeMap<String, Primary>;
@@ -89,6 +91,7 @@ impl Session {
             ["client", "setname" | "setinfo", ..] => Status("OK"),
             ["role"] => List(vec![text("sentinel"), List(primaries.keys().map(text).collect())]),
             ["info", ..] => text(describe(primaries)),
+            ["sentinel", "masters" | "primaries"] if !primaries.values().any(|one| one.is_up) => ASK_ANOTHER,
             ["sentinel", "masters" | "primaries"] => {
                 List(primaries.iter().map(|(name, primary)| primary.fields(name)).collect())
             }
@@ -269,6 +272,7 @@ mod tests {
         assert_eq!(say(session, "AUTH Sesame", east), "+OK\r\n");
         assert_eq!(say(session, question, east), "*2\r\n$4\r\neast\r\n$4\r\n6379\r\n");
         assert_eq!(say(session, question, &cache("east", false)), "*-1\r\n");
+        assert!(say(session, "SENTINEL MASTERS", &cache("east", false)).starts_with("-LOADING"));
         for change in ["SENTINEL FAILOVER cache", "SENTINEL SET cache quorum 1", "SHUTDOWN", "PUBLISH a b"] {
             assert!(say(session, change, east).starts_with("-ERR"), "{change}");
         }
