@@ -102,6 +102,12 @@ def failovers(shop: PooledShop) -> None:
     config = ROOT / "pooler-north.ini"
     config.write_text(f"{config.read_text()}server_login_retry = 3600\n")
     shop.pooler.tell("RELOAD")
+    shop.pooler.tell("KILL shop")
+    early = subprocess.Popen(["psql", "-X", shop.pooler.login, "-c", ""])
+    wait_for("a login during the pause", lambda: "closing because: pause mode" in (ROOT / "pooler-north.log").read_text())
+    shop.pooler.tell("RESUME shop")
+    wait_for("that client", lambda: early.poll() == 0)
+    wait_for("the usual setting", lambda: "server_login_retry\nvalue|3600" in shop.pooler.tell("SHOW CONFIG"))
     for fault in (shop.primary.kill, shop.lose_primary):
         fault()
         shop.await_whole()

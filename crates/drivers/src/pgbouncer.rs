@@ -96,8 +96,8 @@ fn point(values: &Values) -> Result<()> {
     let names = included::point(values);
     let console = Console::enter(values)?;
     let mut record = Record::lock(values)?;
-    let pointed = names.and_then(|names| redirect(values, &console, &mut record, &names));
-    release(&console, &mut record).and(pointed)
+    let pointed = names.and_then(|names| redirect(values, &console, &mut record, &names).map(|()| names));
+    console.retry_logins(&release(&console, &mut record).and(pointed)?)
 }
 
 fn redirect(values: &Values, console: &Console<'_>, record: &mut Record, names: &[String]) -> Result<()> {

@@ -6,18 +6,20 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use futures::future::join_all;
-use postgres_protocol::escape::escape_identifier;
+use postgres_protocol::escape::{escape_identifier, escape_literal};
 use tokio::time::timeout;
 
 use crate::call::Values;
 use crate::fields::Fields;
 use crate::host::owner;
 use crate::net::postgres::ask_pgbouncer;
-use crate::runtime::block_on;
+use crate::runtime::{block_on, holds_within};
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 /// A pause goes on without its caller, who tells the leader meanwhile that the pooler lives.
 const PAUSE_TIMEOUT: Duration = Duration::from_millis(700);
+const LOGIN_RETRY: &str = "server_login_retry";
+const RETRY_TIMEOUT: Duration = Duration::from_millis(500);
 
 pub(super) struct Console<'a> {
     socket: &'a str,
@@ -33,6 +35,8 @@ pub(super) struct Database {
     pub(super) has_sessions: bool,
     /// It has a connection that its server has accepted.
     pub(super) is_connected: bool,
+    /// Clients wait in a pool that opens no connection.
+    is_stalled: bool,
 }
 
 impl<'a> Console<'a> {
@@ -79,14 +83,35 @@ impl<'a> Console<'a> {
                 .all(|one| one.is_paused && !one.is_connected))
     }
 
+    /// PgBouncer counts a pool's first login during a pause as failed, and would then wait for `server_login_retry`.
+    pub(super) fn retry_logins(&self, names: &[String]) -> Result<()> {
+        let is_flowing =
+            || anyhow::Ok(self.databases(names)?.iter().all(|one| one.is_paused || !one.is_stalled));
+        if is_flowing()? {
+            return Ok(());
+        }
+        // Another service must not take the short value for the usual one.
+        let turn = std::fs::File::open(self.socket)?;
+        turn.lock()?;
+        let usual = self.setting(LOGIN_RETRY)?;
+        self.ask(&format!("SET {LOGIN_RETRY} = '0.1'"))?;
+        let waited = holds_within(RETRY_TIMEOUT, is_flowing);
+        self.ask(&format!("SET {LOGIN_RETRY} = {}", escape_literal(&usual))).and(waited).map(drop)
+    }
+
+    fn setting(&self, name: &str) -> Result<String> {
+        let found = self.ask("SHOW CONFIG")?.into_iter().find(|row| row.get("key") == name);
+        found
+            .map(|row| row.get("value").to_owned())
+            .with_context(|| format!("PgBouncer has no setting {name}"))
+    }
+
     pub(super) fn databases(&self, names: &[String]) -> Result<Vec<Database>> {
-        let (settings, pools) = (self.ask("SHOW CONFIG")?, self.ask("SHOW POOLS")?);
-        let usual_mode =
-            settings.iter().find(|row| row.get("key") == "pool_mode").map_or("", |row| row.get("value"));
+        let (usual_mode, pools) = (self.setting("pool_mode")?, self.ask("SHOW POOLS")?);
         let describe = |row: Fields| {
             let name = names.iter().find(|name| *name == row.get("name"))?.clone();
             let own = Vec::from_iter(pools.iter().filter(|pool| pool.get("database") == name));
-            let mode = Some(row.get("pool_mode")).filter(|mode| !mode.is_empty()).unwrap_or(usual_mode);
+            let mode = Some(row.get("pool_mode")).filter(|mode| !mode.is_empty()).unwrap_or(&usual_mode);
             let is_connected = |pool: &&Fields| {
                 ["sv_active", "sv_idle", "sv_used", "sv_tested"].iter().any(|count| pool.get(count) != "0")
             };
@@ -97,6 +122,9 @@ impl<'a> Console<'a> {
                 is_paused: row.get("paused") == "1",
                 has_sessions: own.is_empty() && mode == "session" || own.iter().any(is_session),
                 is_connected: own.iter().any(is_connected),
+                is_stalled: own.iter().any(|pool| {
+                    pool.get("cl_waiting") != "0" && pool.get("sv_login") == "0" && !is_connected(pool)
+                }),
                 name,
             })
         };
