@@ -23,6 +23,7 @@ use crate::runtime::{catch_termination, is_ended, wait_until};
 const PROMOTING: &str = "promoting the server";
 /// The archive may have been lost together with the primary. The announced loss counts on nothing from there.
 const ARCHIVE_PATIENCE: Duration = Duration::from_secs(10);
+const WAKE_INTERVAL: Duration = Duration::from_millis(100);
 const END_BLOCKING_QUERIES: &str = "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity
     WHERE backend_type = 'client backend' AND xact_start < now() - interval '1s' AND pg_is_in_recovery() AND EXISTS (SELECT FROM pg_stat_activity
       WHERE backend_type = 'startup' AND (wait_event_type IN ('Lock', 'BufferPin') OR wait_event LIKE 'RecoveryConflict%'))";
@@ -98,8 +99,14 @@ fn stop_waiting(side: &Side, session: &Session, settings: &Fields) -> Result<()>
 fn await_promotion(side: &Side, session: Option<&Session>, progress: &mut Progress) -> Result<bool> {
     program::read(side.program("pg_ctl").args(["promote", "-W", "-D"]).arg(&side.data))?;
     let (mut looked, mut hangs) = (Instant::now(), false);
+    let mut woken = Instant::now();
     wait_until(|| {
         let is_standby = side.file(STANDBY_SIGNAL).exists();
+        // The replay can miss the request, and then sleeps for wal_retrieve_retry_interval.
+        if is_standby && woken.elapsed() >= WAKE_INTERVAL {
+            woken = Instant::now();
+            side.process(&["startup"]).into_iter().for_each(|startup| startup.signal(Signal::USR2));
+        }
         if !is_standby && Control::read(side).is_ok_and(|control| control.state == State::InProduction) {
             return Ok(true);
         } else if side.server()?.is_none() {
