@@ -23,7 +23,7 @@ pub(super) fn export(side: &Side, transfer: &Transfer) -> Result<Outputs> {
     let is_at_rest = || anyhow::Ok(control.state == State::Recovering || side.has_stopped()?);
     let was_at_rest = is_at_rest()?;
     let Some(end) = write_log(&log, transfer, was_at_rest)? else { return Ok(Outputs::new()) };
-    ensure!(is_at_rest()?, "the server has started meanwhile");
+    ensure!(!was_at_rest || is_at_rest()?, "the server has started meanwhile");
     if end.is_damaged || end.position < transfer.seen {
         _ = files::touch(&damage_marker(side, end.position));
     }
@@ -60,7 +60,8 @@ pub(super) fn write_log(
         }
     }
     if is_cut || !is_at_rest {
-        return Ok(None);
+        // A server that hangs gives no status. Only its log shows that it has taken no further writes.
+        return Ok((!is_cut && end == *seen).then_some(LogEnd { position: end, is_damaged: false }));
     }
     ensure!(end > 0, "its log is damaged at {}", format_lsn(start));
     let is_damaged = log.has_record_after(end)?;

@@ -291,6 +291,7 @@ fn a_copy_gets_the_valid_log_that_continues_its_own() {
         };
         assert_eq!(play(None), (Some((source.end(), false)), Some(source.end())));
         assert_eq!(play(Some(last + 8)), (None, Some(last)), "a running server has flushed less");
+        assert_eq!(play(Some(source.end())), play(None), "a running server has written no more");
         source.damage(last);
         assert_eq!(play(None), (Some((last, true)), Some(last)));
         copy.damage(first - 8);
