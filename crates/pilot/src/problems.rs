@@ -108,6 +108,16 @@ fn of_pause(facts: &Facts<'_>, Pause { operator, reason, .. }: &Pause) -> Vec<Co
 fn of_deletion(facts: &Facts<'_>) -> Option<Concern> {
     let (service, name) = (&facts.service, facts.service.name);
     service.record.unreleased.as_ref().filter(|_| !service.is_being_deleted())?;
+    if let Some(region) = service.unheard_keeper() {
+        let text = format!(
+            "the deletion of {name} waits for the keeper in {region}; start it, or say that its host is gone"
+        );
+        return Some(concern(
+            true,
+            text,
+            Next::Command(format!("baton service set {name} {region} inactive --reason \"…\"")),
+        ));
+    }
     let again = Next::Command(format!("baton service delete {name}"));
     let Some(&(region, failure)) = service.due_releases().first() else {
         return Some(concern(true, format!("the deletion of {name} waits for a closed side"), again));

@@ -128,6 +128,15 @@ impl<'a> ManagedService<'a> {
         if copies.is_empty() { writer } else { copies }
     }
 
+    /// A side whose keeper could not confirm the end of the lease. Nothing is recovered without a lease, so a deletion keeps it until then.
+    pub fn unheard_keeper(&self) -> Option<&'a str> {
+        let lease = self.lease?;
+        let is_unheard = |side: &usize| {
+            lease.keeper(*side).is_none() && !lease.is_vacant(*side) && !lease.is_declared_off(*side)
+        };
+        lease.sides().iter().find(is_unheard).map(|side| lease.regions()[side].as_str())
+    }
+
     /// Whether a side has lost Baton's settings, which neither `status` nor `guard` may bring back.
     pub fn is_released(&self, region: &str) -> bool {
         self.record.unreleased.as_ref().is_some_and(|left| !left.contains_key(region))

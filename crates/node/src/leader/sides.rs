@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use baton_api::{ReadOutput, from_agent, to_agent};
 use baton_engine::effect::{Purpose, Query, QueryAnswer};
-use baton_engine::managed::{ProgressReport, Status};
+use baton_engine::managed::{ProgressReport, Role, Status};
 use baton_engine::services::ManagedService;
 use baton_engine::{Command, Stamp, State};
 use baton_plan::finding::{self, Finding, FindingKind};
@@ -101,13 +101,20 @@ impl SideQuestion {
     }
 
     async fn release(&self, term: &LeaderTerm) -> Option<()> {
-        let query = self.read(term, |service| {
+        let (query, awaits_promotion) = self.read(term, |service| {
             service.due_releases().iter().find(|(region, _)| *region == self.region)?;
-            service.role(&self.region).filter(|_| service.record.tasks.is_empty())?;
-            self.query(service, service.file.release.as_ref()?, &[])
+            let role = service
+                .role(&self.region)
+                .filter(|_| service.record.tasks.is_empty() && service.unheard_keeper().is_none())?;
+            let awaits_promotion = role == Role::Standby
+                && service.writer() == Some(&self.region)
+                && service.record.pause.is_none();
+            Some((self.query(service, service.file.release.as_ref()?, &[])?, awaits_promotion))
         })?;
-        let failure = outputs(term.questions.query(Lane::Service, &self.agent, &query).await.ok()?).err();
-
+        let failure = match awaits_promotion {
+            true => Some("the primary takes no writes yet".to_owned()),
+            false => outputs(term.questions.query(Lane::Service, &self.agent, &query).await.ok()?).err(),
+        };
         term.proposer
             .propose(Command::RecordRelease {
                 service: self.service.clone(),

@@ -211,7 +211,9 @@ impl State {
         });
         let left = left.map(|(region, _)| region.clone()).collect();
         self.services.change_managed(at, name, None, |record| record.await_release(left));
-        self.records().managed(name).is_none_or(|service| service.due_releases().is_empty())
+        self.records()
+            .managed(name)
+            .is_none_or(|service| service.due_releases().is_empty() && service.unheard_keeper().is_none())
     }
 
     pub(crate) fn record_release(
