@@ -367,6 +367,9 @@ fn write_log(version: u32) -> Writer {
             manage_notes(&mut writer);
             watch_clients(&mut writer);
         }
+        if writer.state.rules().has_hosts() {
+            add_hosts(&mut writer);
+        }
         let (request, off, reason) = (writer.request(), true, "we move".to_owned());
         writer.apply(Command::SwitchAutomation { request, off, reason }).expect("automation is off");
         writer.signal("prometheus", "region", "north", None).expect("the signal is kept");
@@ -647,18 +650,9 @@ fn manage_notes(writer: &mut Writer) {
             failure: Some("why".into()),
             is_unanswered: false,
         };
-        for command in [
-            Command::RecordRescue { service: "notes".into(), transfer, result },
-            Command::RecordRelease {
-                service: "notes".into(),
-                region: "west".into(),
-                failure: Some("why".into()),
-            },
-            Command::RecordPooler { service: "notes".into(), index: 0, state: managed::PoolerState::Held(3) },
-        ] {
-            writer.apply(command).expect("it is taken");
-        }
-        add_hosts(writer);
+        writer
+            .apply(Command::RecordRescue { service: "notes".into(), transfer, result })
+            .expect("it is taken");
     }
     let page = Some(Question { text: "it is down".into(), next: "baton service show notes".into() });
     let orders = vec![
@@ -674,9 +668,20 @@ fn manage_notes(writer: &mut Writer) {
             (writer.request(), "notes".into(), "why".into(), "salt".into());
         writer.apply(Command::Wish { request, service, wish, reason, salt }).expect("it is granted");
     }
+    if writer.state.rules().has_hosts() {
+        for command in [
+            Command::RecordRelease {
+                service: "notes".into(),
+                region: "west".into(),
+                failure: Some("why".into()),
+            },
+            Command::RecordPooler { service: "notes".into(), index: 0, state: managed::PoolerState::Held(3) },
+        ] {
+            writer.apply(command).expect("it is taken");
+        }
+    }
 }
 
-/// Leaves an outage with a receipt, an open outage, and a failing canary.
 fn add_hosts(writer: &mut Writer) {
     use baton_engine::access::hosts::{Applicant, Host, HostChange, HostInvitation};
     let invite = |digest: &str| {
@@ -705,6 +710,7 @@ fn add_hosts(writer: &mut Writer) {
     }
 }
 
+/// Leaves an outage with a receipt, an open outage, and a failing canary.
 fn watch_clients(writer: &mut Writer) {
     use baton_engine::clients::{CanaryFailure, CanaryResult, ClientNews, Receipt, Span, Trace};
     let (at, sender) = (writer.state.stamp, String::from("north"));
