@@ -13,6 +13,7 @@
 //! | Is an argument a file or a registered plan? Where do its step templates come from? | `plans::plan_file`, `plans::templates` |
 //! | What do reports and runbooks say? | the crate `report` |
 //! | How are reviews read? How long did steps take before? | `report`, `plans::history` |
+//! | How does a machine become a host, and how does it leave? | `host` |
 //! | How does a cluster run on this machine? | `local`, for `baton dev` and `demo` |
 //! | What do the agents of a practice answer, and what counts as harm? | `practice::script`, `practice::world` |
 //! | How is a trigger scored against outages? | `prediction::score`; `prediction::rules` finds past alerts |

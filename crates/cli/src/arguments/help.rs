@@ -17,18 +17,33 @@ const TASKS: [(&str, &[&str]); 7] = [
     ("Write plans", &["plan", "data"]),
     ("Practise", &["dev", "drill", "report"]),
     ("Automate", &["trigger", "automation"]),
-    ("Operate Baton", &["server", "agent", "cluster", "cert", "access", "login", "context"]),
+    ("Operate Baton", &["agent", "cluster", "access", "login"]),
 ];
 
 /// Commands that only `baton help all` lists: their group, their names, and the topics that the group's help mentions.
 const RARE: [(&str, &[&str], &str); 14] = [
     (
         "baton",
-        &["keeper", "notification", "signal", "lock", "resource", "audit", "completion"],
-        "keepers, notifications, signals, locks, resources, the audit log and shell completion",
+        &[
+            "server",
+            "keeper",
+            "cert",
+            "context",
+            "notification",
+            "signal",
+            "lock",
+            "resource",
+            "audit",
+            "completion",
+        ],
+        "a set-up by hand, certificates, further clusters, notifications, signals, locks, resources, the audit log and shell completion",
     ),
     ("baton access", &["revoke", "list", "provider", "account"], "existing roles and identity providers"),
-    ("baton agent", &["drain", "resume", "remove"], "taking an agent out of service"),
+    (
+        "baton agent",
+        &["invite", "drain", "resume", "remove"],
+        "inviting an agent, and taking one out of service",
+    ),
     ("baton automation", &["status"], "the current setting"),
     (
         "baton cert",
@@ -37,8 +52,18 @@ const RARE: [(&str, &[&str], &str); 14] = [
     ),
     (
         "baton cluster",
-        &["leader", "transfer-leader", "prefer-leader", "confirm-data", "retention", "upgrade"],
-        "upgrades, the leader, old runs and restored machines",
+        &[
+            "add",
+            "promote",
+            "remove",
+            "leader",
+            "transfer-leader",
+            "prefer-leader",
+            "confirm-data",
+            "retention",
+            "upgrade",
+        ],
+        "members, upgrades, the leader, old runs and restored machines",
     ),
     ("baton data", &["register", "show", "delete"], "showing and deleting a dataset"),
     (
