@@ -91,7 +91,8 @@ def install_and_remove(hosts: list[Host]) -> None:
     east, west, north = hosts
     client = start_client(east, west)
     follow_guide(*hosts)
-    assert "root key" in east.do("baton status") and all((host.root / GUARD).exists() for host in (east, west))
+    assert "root key" in east.do("baton status")
+    wait_for("the boot guards", lambda: all((host.root / GUARD).exists() for host in (east, west)))
 
     for host in (east, west):
         settings = f"bind {host.address}\nrequirepass {PASSWORD}\nunixsocket /run/redis/redis-server.sock\n" + f"replicaof {east.address} 6379\nmasterauth {PASSWORD}\n" * (host is west)
