@@ -47,9 +47,10 @@ def follow(world: World, password: str) -> None:
         wait_for(f"both clients in {primary.region}", lambda: primary.ask("EXISTS", "python", "node") == "2")
 
     def named_by(region: str) -> list[str]:
-        login = ["--tls", "--cacert", AUTHORITY, "--pass", password] * bool(password)
-        return run(*inside(region), redis.BIN / f"{redis.BRAND}-cli", "-e", "-p", 26379, *login, "SENTINEL", "get-master-addr-by-name", "cache").split()[:1]
+        return run(*inside(region), *console, "SENTINEL", "get-master-addr-by-name", "cache").split()[:1]
 
+    login = ["--tls", "--cacert", AUTHORITY, "--pass", password] * bool(password)
+    console = [redis.BIN / f"{redis.BRAND}-cli", "-e", "-p", 26379, *login]
     cluster, east, west = Cluster(world, "regional", agent_flags={region: flags(region) for region in REGIONS}), Redis("east"), Redis("west")
     for server, primary in ((west, None), (east, west)):
         server.begin(primary)
@@ -61,8 +62,12 @@ def follow(world: World, password: str) -> None:
     world.spawn("node", "outside", "node", "-e", f'const Redis = require("{IOREDIS}");{NODE}', settings)
     await_clients(west)
     wait_for("a replica for readers", lambda: east.host in west.ask("GET", "replicas"))
+    world.spawn("subscriber", "north", *console, "SUBSCRIBE", "+switch-master")
+    news = ROOT / "subscriber-north.log"
+    wait_for("a subscription", lambda: "+switch-master" in news.read_text())
     cluster.baton("service", "move", "cache", "--to", "east", "--wait")
     await_clients(east)
+    wait_for("the news of the move", lambda: f"My_Master {west.host} 6379 {east.host} 6379" in news.read_text())
     cluster.retry("status", "--strict")
 
     for other in REGIONS[1:]:

@@ -28,6 +28,8 @@ const MAX_REQUEST_BYTES: u64 = 16 << 10;
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(10);
 const PROBE_INTERVAL: Duration = Duration::from_millis(250);
 const PROBE_TIMEOUT: Duration = Duration::from_millis(1500);
+/// ioredis closes for good if it hears of a move while it connects. So clients that lost their connection get this long to return.
+const NEWS_DELAY: Duration = Duration::from_secs(2);
 
 /// The flags of an agent that answers as a sentinel.
 #[derive(Debug, Clone)]
@@ -159,10 +161,18 @@ async fn converse(
     let ((input, mut output), (sender, mut requests)) = (tokio::io::split(stream), mpsc::channel(1));
     let _reader = JoinSet::from_iter([read_requests(input, sender)]);
     let login_deadline = Instant::now() + CLIENT_TIMEOUT;
+    let mut news_due: Option<Instant> = None;
     while !session.has_quit {
         let answer = tokio::select! {
             request = requests.recv() => session.answer(&request?, &primaries.borrow()),
-            Ok(()) = primaries.changed(), if session.is_subscribed() => session.publish(&primaries.borrow_and_update()),
+            Ok(()) = primaries.changed(), if session.is_subscribed() && news_due.is_none() => {
+                news_due = session.has_news(&primaries.borrow_and_update()).then(|| Instant::now() + NEWS_DELAY);
+                continue;
+            }
+            () = sleep_until(news_due.unwrap_or(login_deadline)), if news_due.is_some() => {
+                news_due = None;
+                session.publish(&primaries.borrow_and_update())
+            }
             () = sleep_until(login_deadline), if !session.is_logged_in() => return None,
         };
         timeout(CLIENT_TIMEOUT, async {

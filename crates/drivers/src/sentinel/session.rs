@@ -144,6 +144,10 @@ impl Session {
         replies.collect()
     }
 
+    pub(super) fn has_news(&self, primaries: &Primaries) -> bool {
+        primaries.iter().any(|(name, primary)| self.published.get(name) != Some(&primary.address))
+    }
+
     /// The messages about the primaries that have changed since the last call.
     pub(super) fn publish(&mut self, primaries: &Primaries) -> String {
         let mut messages = String::new();
