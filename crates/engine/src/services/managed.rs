@@ -142,7 +142,7 @@ impl<'a> ManagedService<'a> {
         self.record.unreleased.as_ref().is_some_and(|left| !left.contains_key(region))
     }
 
-    /// Whether it only waits for its keepers to open their ports. Until then, Baton recovers it as usual.
+    /// Whether it only waits for its keepers to open their ports. Baton no longer recovers it.
     pub fn is_being_deleted(&self) -> bool {
         self.lease.is_some_and(|lease| lease.lasts_ms().is_none())
     }
