@@ -190,7 +190,7 @@ def seconds_between(receipt: Json) -> float:
 
 @group.trial(REWINDS)
 def unseen_by_canaries(shop: Shop) -> None:
-    """Nobody can renew the lease. One sender is cut off, and the other one loses its results."""
+    """Nobody can renew the lease. One sender is cut off, the other one loses its results, and the keeper restarts."""
     shop.manage()
     await_canaries(shop)
     began, world = time.monotonic(), shop.world
@@ -199,6 +199,8 @@ def unseen_by_canaries(shop: Shop) -> None:
     wait_for("an outage", lambda: not shop.client.side(within_s=10))
     world.kill("agent", "north")
     world.spawn("agent", "north")
+    world.kill("keeper", "east")
+    world.spawn("keeper", "east")
     world.spawn("coordinator", "east")
     shop.client.await_writes()
     gap_s = max(shop.client.gaps(began))

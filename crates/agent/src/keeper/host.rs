@@ -11,7 +11,7 @@ use anyhow::Context;
 use super::listeners::{covers, judge_coverage};
 use super::processes::{self, Standby};
 use super::side::Side;
-use super::{Shared, log_failure};
+use super::{RENEW_INTERVAL, Shared, log_failure};
 use crate::os::connections::{self, Connection};
 
 const SERVER_INTERVAL: Duration = Duration::from_secs(1);
@@ -26,6 +26,7 @@ pub(super) fn watch(shared: &Arc<Shared>) {
         }
     });
     repeat(shared, DISK_INTERVAL, check_disk);
+    repeat(shared, RENEW_INTERVAL, save_lapses);
 }
 
 fn repeat(shared: &Arc<Shared>, interval: Duration, mut check: impl FnMut(&Shared) + Send + 'static) {
@@ -46,6 +47,11 @@ fn check_disk(shared: &Shared) {
             side.note_write_error(&error);
         }
     }
+}
+
+fn save_lapses(shared: &Shared) {
+    let all = Vec::from_iter(shared.sides().values().map(|side| (side.files(), side.lapses.clone())));
+    all.into_iter().for_each(|(files, lapses)| files.write_lapses(lapses));
 }
 
 fn check_servers(shared: &Shared, senders: &mut Senders) -> anyhow::Result<()> {

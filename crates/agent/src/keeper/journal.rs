@@ -18,9 +18,10 @@ use baton_storage::file::{named, sync_folder, write_durably};
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use serde::{Deserialize, Serialize};
 
+use super::lapses::Lapses;
 use super::listeners::{covers, find_unlisted};
 use super::table::Table;
-use super::{Config, explain_kernel_error};
+use super::{Config, explain_kernel_error, now_ms};
 
 /// How long a keeper may take to find a request to open a side.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
@@ -72,13 +73,15 @@ pub(super) struct Files {
     spare: Mutex<PathBuf>,
     /// A person's request to open the side.
     request: PathBuf,
+    /// In wall time. It decides nothing about the lease, so it is not synced.
+    lapses: PathBuf,
 }
 
 impl Files {
     pub(super) fn of(data_dir: &Path, service: &str) -> Files {
-        let [journal, spare, request] =
-            ["lease", "spare", "open"].map(|ending| data_dir.join(format!("{service}.{ending}")));
-        Files { folder: data_dir.to_owned(), journal, spare: Mutex::new(spare), request }
+        let [journal, spare, request, lapses] =
+            ["lease", "spare", "open", "lapses"].map(|ending| data_dir.join(format!("{service}.{ending}")));
+        Files { folder: data_dir.to_owned(), journal, spare: Mutex::new(spare), request, lapses }
     }
 
     pub(super) fn read(&self) -> anyhow::Result<Option<Journal>> {
@@ -108,6 +111,19 @@ impl Files {
     pub(super) fn reserve(&self) -> io::Result<()> {
         let spare = self.spare.lock().unwrap_or_else(PoisonError::into_inner);
         overwrite(&spare, &[0; SPARE_BYTES]).map(drop).map_err(|error| named("write", &spare, &error))
+    }
+
+    pub(super) fn read_lapses(&self) -> Option<Lapses> {
+        let lapses: Lapses = serde_json::from_slice(&fs::read(&self.lapses).ok()?).ok()?;
+        Some(lapses.shifted(-start_wall_ms()))
+    }
+
+    /// An outdated file would lengthen the next lapse, so a failure removes it.
+    pub(super) fn write_lapses(&self, lapses: Lapses) {
+        let write = || overwrite(&self.lapses, &serde_json::to_vec(&lapses.shifted(start_wall_ms()))?);
+        if write().is_err() {
+            let _ = fs::remove_file(&self.lapses);
+        }
     }
 
     pub(super) fn take_request(&self) -> Option<Opening> {
@@ -214,6 +230,12 @@ pub fn list(data_dir: &Path) -> anyhow::Result<Vec<Protection>> {
         }
     }
     Ok(all)
+}
+
+/// The wall time at which the keeper's clock showed 0.
+fn start_wall_ms() -> i64 {
+    let wall_ms = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis();
+    i64::try_from(wall_ms).unwrap_or(i64::MAX).saturating_sub_unsigned(now_ms())
 }
 
 /// Keeps the blocks that the file has.

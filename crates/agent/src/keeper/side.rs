@@ -53,7 +53,7 @@ pub(super) struct Side {
     answered_ms: [Option<u64>; 2],
     /// When the keeper of each other region last answered.
     peers_ms: BTreeMap<String, u64>,
-    lapses: Lapses,
+    pub(super) lapses: Lapses,
 }
 
 impl Side {
@@ -103,7 +103,8 @@ impl Side {
         }
         tracing::info!(service, gate = ?setting.0, ports = ?journal.protected, "protects");
         let (service, timers) = (service.to_owned(), Default::default());
-        Ok(Side {
+        let lapses = files.read_lapses().unwrap_or_default();
+        let mut side = Side {
             service,
             keeper,
             ports,
@@ -117,8 +118,13 @@ impl Side {
             started_ms: now_ms(),
             answered_ms: [None; 2],
             peers_ms: BTreeMap::new(),
-            lapses: Lapses::default(),
-        })
+            lapses,
+        };
+        // The file may lack the last renewals, so the kernel decides whether a lapse has begun.
+        if side.table.is_open().unwrap_or(true) {
+            side.lapses.note_gate(false, side.closing_ms(), now_ms());
+        }
+        Ok(side)
     }
 
     pub(super) fn is_enrolled(&self) -> bool {
@@ -365,11 +371,8 @@ impl Side {
         if self.setting.0 != setting.0 || self.left_ms() == Some(0) {
             tracing::info!(service = self.service, was_open = self.is_open(), gate = ?setting.0, "the ports have changed");
         }
-        let closed_ms = self.closing_ms().filter(|closing_ms| *closing_ms <= now_ms());
         self.setting = setting;
-        if let Some(closed_ms) = closed_ms.filter(|_| self.is_open()) {
-            self.lapses.note(closed_ms, now_ms());
-        }
+        self.lapses.note_gate(self.is_open(), self.closing_ms(), now_ms());
         Ok(())
     }
 }
