@@ -130,6 +130,14 @@ def sick(shop: Shop) -> None:
 
 
 @group.trial()
+def all_fail(shop: Shop) -> None:
+    """All servers pass their health checks, and fail their requests."""
+    threading.Thread(target=shop.browse, args=(0,), daemon=True).start()
+    shop.servers.tell("; ".join(f"add acl {ROOT}/sick {name}" for name in SERVERS))
+    shop.cluster.await_problem("shop", "most requests fail in every region")
+
+
+@group.trial()
 def drilled(shop: Shop) -> None:
     """A region that a drill has begun to leave must leave for good."""
     shop.cluster.baton("run", "start", "shop-leave", "--drill", "--param=from=east", "--param=watch=60", "--mode=graceful")

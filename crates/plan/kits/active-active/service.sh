@@ -17,4 +17,11 @@ done | awk '
     if (count["full"]) exit 0
     print "no balancer lists a server of the region"
     exit 2
+  }' || exit
+# No drain helps if all regions fail alike, so no trigger would call a person.
+for one in $(echo "$1" | tr , ' '); do counter_growth "$one" "$2" 1 & done | awk '
+  { all[$1] += $2; bad[$1] += $3; failed += $3 }
+  END {
+    for (region in all) if (2 * bad[region] < all[region]) exit 0
+    if (failed) { print "most requests fail in every region"; exit 2 }
   }'

@@ -11,7 +11,8 @@ spec:
   # The services that must move first, such as its database.
   needs: []
   # Finds changes by hand, and a reload that has brought a drained region back.
-  # A sick region stays active. If a balancer has no healthy server left, the check gives no answer, and Baton calls a person.
+  # A sick region stays active. If a balancer has no healthy server left, or most requests fail in every region,
+  # the check gives no answer, and Baton calls a person.
   check:
     command:
       - sh
