@@ -231,5 +231,14 @@ def copy_differs_from_its_primary(store: Store[Redis]) -> None:
     store.east.ask("ACL", "SETUSER", "default", "+@all")
 
 
+@group.trial(with_redis("save ''"))
+def setting_is_not_in_its_file(store: Store[Redis]) -> None:
+    store.manage()
+    store.west.ask("CONFIG", "SET", "appendonly", "yes")
+    store.await_problem("would start it without appendonly")
+    store.west.ask("CONFIG", "REWRITE")
+    store.await_whole()
+
+
 group.add("restart", Store.restart, with_redis())
 group.add("restart-without-files", Store.restart, with_redis("save ''"))

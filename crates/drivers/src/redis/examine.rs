@@ -94,7 +94,7 @@ fn of_setup(side: &Side, session: &mut Session, own: &Server) -> Result<Vec<Find
             Unfit,
             "config",
             &format!(
-                "the server at {} does not run with {config} and its dir; correct the value config",
+                "the server at {} does not run with {config} and its dir; correct the value config, or start the server with that file as its first argument",
                 side.socket.display()
             ),
         ),
@@ -116,6 +116,10 @@ fn of_setup(side: &Side, session: &mut Session, own: &Server) -> Result<Vec<Find
                 FOLLOW_NOBODY.join(" ")
             ),
         ),
+        match findings::of_arguments(&own.settings, &side.directives) {
+            Some(finding) if is_same && side.unit()?.is_none() => Some(finding),
+            _ => None,
+        },
         about(Unfit, "commands", missing_commands(side, session)?, |names| {
             format!("Baton cannot run {names}; remove the rename-command, or give Baton's user all commands")
         }),

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use anyhow::Result;
 use baton_plan::finding::Finding;
-use baton_plan::finding::FindingKind::{Incomplete, Risk, Unfit};
+use baton_plan::finding::FindingKind::{Fragile, Incomplete, Risk, Unfit};
 
 use crate::call::Values;
 use crate::fields::Fields;
@@ -17,6 +17,19 @@ const SETUP: [Rule<'_>; 4] = [
     ("replica-read-only", "yes", "a copy would take writes"),
     ("replica-serve-stale-data", "yes", "a copy would not answer Baton while its primary is gone"),
     ("min-replicas-to-write", "0", "a new primary would refuse writes"),
+];
+
+/// The settings that decide who reaches a server and which data it loads, with their defaults.
+const NEEDED_AT_START: [(&str, &str); 9] = [
+    ("aclfile", ""),
+    ("appendfilename", "appendonly.aof"),
+    ("appendonly", "no"),
+    ("dbfilename", "dump.rdb"),
+    ("port", "6379"),
+    ("protected-mode", "yes"),
+    ("requirepass", ""),
+    ("tls-port", "0"),
+    ("unixsocket", ""),
 ];
 
 pub(super) struct Server {
@@ -67,6 +80,19 @@ pub(super) fn of_setup(values: &Values, Server { info, settings, .. }: &Server) 
         ),
     ];
     Ok(of_rules(Unfit, settings, &SETUP).into_iter().chain(others.into_iter().flatten()).collect())
+}
+
+/// A server overwrites its arguments with its title, so only a unit can start it with them again.
+pub(super) fn of_arguments(settings: &Fields, directives: &Fields) -> Option<Finding> {
+    let is_set = |fields: &Fields, (name, default): (&str, &str)| {
+        !["", default].iter().any(|plain| fields.get(name).eq_ignore_ascii_case(plain))
+    };
+    let lost = NEEDED_AT_START.into_iter().filter(|one| is_set(settings, *one) && !is_set(directives, *one));
+    about(Fragile, "arguments", lost.map(|(name, _)| name.to_owned()).collect(), |names| {
+        format!(
+            "Baton would start it without {names}, which its configuration file lacks; move all of its arguments into that file, or give it a systemd unit"
+        )
+    })
 }
 
 /// The other findings about a server in either role.
