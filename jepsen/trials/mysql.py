@@ -187,6 +187,9 @@ def replication_filter(store: Store[MySql]) -> None:
     store.west.sql(f"STOP {replica} SQL_THREAD; CHANGE REPLICATION FILTER REPLICATE_IGNORE_DB = (other); START {replica}")
     store.require_refused_move("filters")
     assert "filters" in store.cluster.baton("ready", "shop-move", check=False)
+    assert "the database baton" not in store.cluster.baton("service", "show", "shop")
+    store.west.sql(f"STOP {replica} SQL_THREAD; CHANGE REPLICATION FILTER REPLICATE_WILD_DO_TABLE = ('shop.%'); START {replica}")
+    store.require_refused_move("the database baton")
 
 
 @group.trial(MySql)

@@ -88,6 +88,14 @@ impl Server {
         })
     }
 
+    /// The filters that leave out the database with the lineage and the canary.
+    fn filters_of_baton(&self) -> Vec<String> {
+        let names_it = |filter: &str| self.settings.get(filter).split(',').any(|name| name == "baton");
+        let of_log =
+            self.log_filters().into_iter().filter(|filter| (filter == "binlog_do_db") != names_it(filter));
+        of_log.chain(self.names("filter-of-baton")).collect()
+    }
+
     fn log_filters(&self) -> Vec<String> {
         ["binlog_do_db", "binlog_ignore_db"]
             .into_iter()
@@ -132,6 +140,11 @@ pub(super) fn of_setup(values: &Values, own: &Server) -> Result<Vec<Finding>> {
             "synchronous",
             "synchronous commit needs MySQL 8.0.26, and the plugins semisync_source and semisync_replica in place of the older ones",
         ),
+        about(Unfit, "baton-database", own.filters_of_baton(), |names| {
+            format!(
+                "the filters {names} leave out the database baton, without which no side can follow after a move; let them pass it"
+            )
+        }),
         about(Unfit, "channels", own.names("channel"), |names| {
             format!("a failover would leave the replication channels {names} behind; remove them")
         }),
