@@ -176,8 +176,12 @@ impl<'a> Launcher<'a> {
             // The unit would count as failed if its own command found no server.
             holds_within(Duration::from_secs(2), || side.has_stopped())?;
         }
-        side.signal(Signal::INT)?;
-        if holds_within(patience, || side.has_stopped())? { Ok(()) } else { side.abort() }
+        let Some(first) = side.server()?.map(|file| file.process) else { return Ok(()) };
+        first.signal(Signal::INT);
+        // A supervisor can start the next server between two looks.
+        let has_ended =
+            || Ok(side.has_stopped()? || side.server()?.is_some_and(|file| file.process != first));
+        if holds_within(patience, has_ended)? { Ok(()) } else { side.abort() }
     }
 
     /// The same, and the last checkpoint removes no log. A full disk must not keep the server from stopping.
