@@ -302,6 +302,15 @@ def slots(shop: Shop) -> None:
         assert "north" in shop.primary.sql("SELECT application_name FROM pg_stat_replication")
 
 
+@group.trial(REWINDS + "max_replication_slots=1")
+def one_slot(shop: Shop) -> None:
+    """The old primary needs the only slot, which has held its log until then."""
+    shop.west.copy(shop.east.login("west"), "", "-C", "-S", "west")
+    shop.manage(accept=["max_replication_slots"])
+    shop.move()
+    assert shop.primary.sql("SELECT active AND NOT temporary FROM pg_replication_slots") == "t"
+
+
 FAILOVER_SLOTS = "wal_level=logical\nhot_standby_feedback=on\nsync_replication_slots=on\nsynchronized_standby_slots=standby"
 
 

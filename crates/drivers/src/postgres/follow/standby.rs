@@ -135,7 +135,12 @@ impl<'a> Standby<'a> {
         if self.slot.is_empty() {
             self.primary.require_alive()
         } else {
-            slots::provide(&self.primary.session, &self.slot)
+            let provide = || slots::provide(&self.primary.session, &self.slot);
+            // The temporary slot may have taken the last free one.
+            provide().or_else(|_| {
+                self.primary.release_log();
+                provide()
+            })
         }
     }
 
