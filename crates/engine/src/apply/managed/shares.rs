@@ -1,6 +1,6 @@
 //! Changes the share of a side of an active-active service, for the pilot or a person. The last side is never drained.
 
-use baton_plan::managed::Job;
+use baton_plan::managed::{Job, MAX_LATENCY};
 use baton_plan::params::is_in_site;
 
 use crate::agents::state::Agent;
@@ -66,7 +66,13 @@ fn overload(service: &ManagedService<'_>, region: &str, now_ms: u64) -> Option<O
     let (requests, errors) = Share::load(service.record.sides.values().map(|side| &side.share));
     let is_recent = own.percent == Some(0) && now_ms < own.drains_ms.back()? + OVERLOAD_MS;
     let is_strained =
-        service.record.sides.values().any(|side| side.share.is_sick && !side.share.busy_ms.is_empty());
+        service.file.sides.iter().filter(|side| !side.value(MAX_LATENCY).is_empty()).any(|side| {
+            service
+                .record
+                .sides
+                .get(&side.region)
+                .is_some_and(|side| side.share.is_sick && !side.share.busy_ms.is_empty())
+        });
     (is_recent && (errors > 0 || is_strained) && service.keeps_traffic(|other| other == region))
         .then_some(Overload { at_ms: now_ms, requests, errors })
 }
