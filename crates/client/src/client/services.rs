@@ -86,8 +86,7 @@ impl Client {
         reason: &str,
         origin: &Origin,
     ) -> Result<ChangeResult, Error> {
-        let answer = self.steer_service(name, "resume", "", reason, origin).await?;
-        Ok(ChangeResult { name: name.to_owned(), revision: answer.revision })
+        self.change_service(name, "resume", "", reason, origin).await
     }
 
     /// Begins to restart the sides of a managed service in turn, or continues a restart that has stopped.
@@ -102,10 +101,7 @@ impl Client {
         reason: &str,
         origin: &Origin,
     ) -> Result<ChangeResult, Error> {
-        let answer = self
-            .steer_service(name, if maintain { "maintain" } else { "restart" }, "", reason, origin)
-            .await?;
-        Ok(ChangeResult { name: name.to_owned(), revision: answer.revision })
+        self.change_service(name, if maintain { "maintain" } else { "restart" }, "", reason, origin).await
     }
 
     /// Lets a restart take no further side. A command that has begun goes on.
@@ -118,8 +114,7 @@ impl Client {
         reason: &str,
         origin: &Origin,
     ) -> Result<ChangeResult, Error> {
-        let answer = self.steer_service(name, "cancel_restart", "", reason, origin).await?;
-        Ok(ChangeResult { name: name.to_owned(), revision: answer.revision })
+        self.change_service(name, "cancel_restart", "", reason, origin).await
     }
 
     /// Lets a side of a managed service discard the commits that the primary lacks, so that it can follow.
@@ -133,7 +128,18 @@ impl Client {
         reason: &str,
         origin: &Origin,
     ) -> Result<ChangeResult, Error> {
-        let answer = self.steer_service(name, "discard", region, reason, origin).await?;
+        self.change_service(name, "discard", region, reason, origin).await
+    }
+
+    async fn change_service(
+        &self,
+        name: &str,
+        wish: &str,
+        region: &str,
+        reason: &str,
+        origin: &Origin,
+    ) -> Result<ChangeResult, Error> {
+        let answer = self.steer_service(name, wish, region, reason, origin).await?;
         Ok(ChangeResult { name: name.to_owned(), revision: answer.revision })
     }
 
