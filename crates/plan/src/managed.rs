@@ -310,6 +310,11 @@ impl Managed {
             || self.can_maintain()
     }
 
+    /// Whether a synchronous primary may stop waiting for a copy that is gone.
+    pub fn may_commit_alone(&self) -> bool {
+        self.sides.iter().all(|side| side.value("commit-alone") != "false")
+    }
+
     /// Whether it was registered with the driver `postgres` of release 0.6, the only one with these values and no `examine`.
     pub fn has_outdated_driver(&self) -> bool {
         // A stored service does not name its driver, but it has all of the driver's values.

@@ -217,8 +217,7 @@ pub(super) fn commit_together<'a>(facts: &Facts<'a>) -> Verdict<'a> {
     let copies =
         BTreeSet::from_iter(facts.others().filter(|region| can_confirm(facts, region)).map(str::to_owned));
     let is_needed = commits == Commits::Alone || facts.awaited().is_some_and(|awaited| *awaited != copies);
-    let may_be_alone = facts.service.file.sides.iter().all(|side| side.value("commit-alone") != "false");
-    let must_release = may_be_alone
+    let must_release = facts.service.file.may_commit_alone()
         && facts
             .others()
             .any(|region| facts.awaits(region) && facts.state.is_leaving(&facts.service, region));

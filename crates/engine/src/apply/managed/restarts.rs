@@ -87,7 +87,7 @@ impl State {
             format!("it runs beside {other}; a restart or a move of that restarts it too")
         } else if successors < 2 {
             "no other side may take over; pause it, and restart its servers yourself".to_owned()
-        } else if successors == 2 && file.sides.iter().any(|side| side.value("commit-alone") == "false") {
+        } else if successors == 2 && !file.may_commit_alone() {
             "`commit-alone: false` would let its commits wait for the only copy; remove that, or add a side"
                 .to_owned()
         } else {
