@@ -1,6 +1,6 @@
 //! Reads `poolers`.
 
-use super::sides::word;
+use super::sides::parse_word;
 use crate::check::field::{Field, all_valid, optional};
 use crate::check::fields::Fields;
 use crate::check::values::{read_integer, read_scalar};
@@ -38,7 +38,7 @@ fn pooler(field: Field<'_>, service: &str) -> Option<Pooler> {
     let port = optional(get("port").map(|field| read_integer(field, 1, u16::MAX.into())));
     let [socket, file] = ["socket", "file"].map(|key| optional(get(key).map(path)));
     Some(Pooler {
-        agent: word(get("agent")?, "the name of an agent", "._-")?,
+        agent: parse_word(get("agent")?, "the name of an agent", "._-")?,
         port: port?.unwrap_or(6432).try_into().ok()?,
         socket: socket?.unwrap_or_else(|| "/var/run/postgresql".to_owned()),
         file: file?.unwrap_or_else(|| format!("/etc/pgbouncer/baton-{service}.ini")),

@@ -127,7 +127,7 @@ fn side(
     });
     let never = optional(get("failover").map(|field| read_keyword(field, &[("never", ())])));
     let (agent, address) = match get("agent") {
-        Some(field) => (word(field, "the name of an agent", "._-"), None),
+        Some(field) => (parse_word(field, "the name of an agent", "._-"), None),
         None => hosts
             .get(region.as_ref()?)
             .cloned()
@@ -143,7 +143,7 @@ fn side(
             )
             .map(|(agent, address)| (Some(agent), Some(address)))?,
     };
-    let host = optional(get("host").map(|field| word(field, "a host name or an address", "._-:")));
+    let host = optional(get("host").map(|field| parse_word(field, "a host name or an address", "._-:")));
     let own = optional(get("with").map(|with| values(with, driver)));
     let mut values = shared.clone();
     values.extend(own?.unwrap_or_default());
@@ -186,7 +186,7 @@ fn side(
 }
 
 /// A text of letters, digits and these signs. It cannot be taken for a flag.
-pub(super) fn word(field: Field<'_>, what: &str, signs: &str) -> Option<String> {
+pub(super) fn parse_word(field: Field<'_>, what: &str, signs: &str) -> Option<String> {
     let text = read_scalar(field)?;
     let is_plain = text.chars().all(|sign| sign.is_ascii_alphanumeric() || signs.contains(sign));
     if is_plain && (1..=253).contains(&text.len()) && !text.starts_with('-') {
