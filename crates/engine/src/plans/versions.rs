@@ -32,6 +32,8 @@ pub struct PlanVersion {
     pub(crate) isolating: Vec<StepIndex>,
     /// Steps that change a service.
     pub(crate) changing: Vec<StepIndex>,
+    /// The plans that it runs, also in `finally`.
+    pub(crate) children: Vec<String>,
 }
 
 /// The stored part; the rest is derived.
@@ -54,7 +56,19 @@ impl PlanVersion {
             |has: fn(&Step) -> bool| (0..plan.steps.len()).filter(|index| has(&plan.steps[*index])).collect();
         let isolating = having(|step| step.isolates.0.is_some());
         let changing = having(|step| !step.service_changes.0.is_empty());
-        PlanVersion { version, plan, source, registered, operator, graph, by_name, isolating, changing }
+        let children = plan.child_plans().cloned().collect();
+        PlanVersion {
+            version,
+            plan,
+            source,
+            registered,
+            operator,
+            graph,
+            by_name,
+            isolating,
+            changing,
+            children,
+        }
     }
 
     /// The same version without what only its runs need.

@@ -69,7 +69,7 @@ impl State {
             if let Some(newest) = self.newest_version(name)
                 && found.insert(name.clone(), newest.version).is_none()
             {
-                open.extend(newest.plan.child_plans());
+                open.extend(&newest.children);
             }
         }
         found
@@ -77,18 +77,18 @@ impl State {
 
     /// The plans whose newest version runs this one, also in `finally`.
     pub(super) fn parents_of(&self, child: &str) -> impl Iterator<Item = &String> {
-        let newest = self.plans.values().filter_map(|history| Some(&history.version(None)?.plan));
-        newest.filter(move |plan| plan.child_plans().any(|one| one == child)).map(|plan| &plan.name)
+        let newest = self.plans.values().filter_map(|history| history.version(None));
+        newest.filter(move |one| one.children.iter().any(|own| own == child)).map(|one| &one.plan.name)
     }
 
     /// The plans that run one of these, at any depth.
     pub(crate) fn ancestors_of(&self, mut children: BTreeSet<String>) -> BTreeSet<String> {
         let mut found = BTreeSet::new();
         while !children.is_empty() {
-            let newest = self.plans.values().filter_map(|history| Some(&history.version(None)?.plan));
-            let parents = newest.filter(|plan| plan.child_plans().any(|child| children.contains(child)));
+            let newest = self.plans.values().filter_map(|history| history.version(None));
+            let parents = newest.filter(|one| one.children.iter().any(|child| children.contains(child)));
             children =
-                parents.map(|plan| plan.name.clone()).filter(|name| found.insert(name.clone())).collect();
+                parents.map(|one| one.plan.name.clone()).filter(|name| found.insert(name.clone())).collect();
         }
         found
     }
