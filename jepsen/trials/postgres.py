@@ -176,6 +176,28 @@ def started_during_its_rebuild(shop: Shop) -> None:
 
 
 @group.trial()
+def settings_in_another_directory(shop: Shop) -> None:
+    """`-D` names a directory of settings. The files in the data directory would let no client in."""
+    shop.west.copy(shop.east.login("west"))
+    for server in (shop.east, shop.west):
+        server.control("stop")
+        folder = make_folder(ROOT / f"settings-{server.region}")
+        for name in ("postgresql.conf", "pg_hba.conf", "pg_ident.conf"):
+            (server.data / name).rename(folder / name)
+            run(*AS_POSTGRES, "touch", server.data / name)
+        with open(folder / "postgresql.conf", "a") as file:
+            file.write(f"data_directory = '{server.data}'\n")
+        server.run("pg_ctl", "start", "-D", folder, "-l", server.log)
+    shop.manage()
+    lose_idle_primary(shop)
+    shop.boot("east")
+    shop.await_whole()
+    shop.move()
+    for server in (shop.east, shop.west):
+        assert server.sql("SHOW hba_file") == f"{ROOT}/settings-{server.region}/pg_hba.conf"
+
+
+@group.trial()
 def old_content_lasts_through_a_copy(shop: Shop) -> None:
     """A person edits the old primary during its copy, which is then interrupted."""
     shop.manage(**{"copy-rate": "2MB"})

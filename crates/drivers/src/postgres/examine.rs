@@ -35,6 +35,7 @@ pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
     let own = read_server(side, &session)?;
     let mut all = of_host(&launcher)?;
     all.extend(rival(side));
+    all.extend(of_main_file(&launcher, own.settings.get("config_file")));
     all.extend(missing_libraries(&launcher, &session, &own)?);
     all.extend(findings::of_server(side, &own)?);
     all.extend(of_archive(side, &session, &own)?);
@@ -82,6 +83,17 @@ pub(super) fn rival(side: &Side) -> Option<Finding> {
     }
 }
 
+/// The server does not record a `PGDATA` or a working directory by which it has found its settings.
+fn of_main_file(launcher: &Launcher<'_>, used: &str) -> Option<Finding> {
+    let next = launcher.main_file();
+    let text = format!(
+        "it runs with {used}, and Baton would start it with {}; start it with absolute paths in -D and config_file",
+        next.display()
+    );
+    (launcher.unit.is_none() && !files::is_same(used.as_ref(), &next))
+        .then(|| Finding::new(FindingKind::Fragile, "config_file", &text))
+}
+
 /// Neither holds up a failover, but a backup cannot be restored past a gap.
 fn of_archive(side: &Side, session: &Session, own: &Server) -> Result<Vec<Finding>> {
     let failing: Vec<String> = session.get("ARRAY(SELECT last_failed_wal FROM pg_stat_archiver WHERE last_failed_time > greatest(last_archived_time, now() - interval '90s') AND NOT pg_is_in_recovery())")?;
@@ -89,9 +101,9 @@ fn of_archive(side: &Side, session: &Session, own: &Server) -> Result<Vec<Findin
         format!("the server cannot archive {file}, so its log grows; its own log file has the cause")
     });
     let gap = find_unarchived(side).filter(|_| own.settings.get("archive_mode") == "on").map(|folder| {
-let text = format!("the archive lacks the log in {}; archive that or make a new backup, and then remove the directory", folder.display());
-Finding::new(FindingKind::Note, "unarchived", &text)
-});
+        let text = format!("the archive lacks the log in {}; archive that or make a new backup, and then remove the directory", folder.display());
+        Finding::new(FindingKind::Note, "unarchived", &text)
+    });
     Ok(stuck.into_iter().chain(gap).collect())
 }
 

@@ -17,6 +17,7 @@ use crate::host::{files, program};
 use crate::progress::Progress;
 use crate::runtime::{holds_within, sleep, wait_until};
 
+const MAIN_FILE: &str = "postgresql.conf";
 /// The server records its options. Those after this one were for a single start.
 const TEMPORARY: &str = "--baton.temporary=on";
 /// With this line, no checkpoint removes log that a standby or a rewind still needs.
@@ -31,6 +32,8 @@ pub(super) struct Launcher<'a> {
     pub(super) side: &'a Side,
     pub(super) unit: Option<Unit>,
     pub(super) log: PathBuf,
+    /// The value of `-D`: the data directory, or a directory of settings that name it.
+    directory: PathBuf,
     options: Vec<String>,
 }
 
@@ -39,7 +42,10 @@ impl<'a> Launcher<'a> {
         let mut launcher = Launcher::without_systemd(side)?;
         let of_debian = launcher.unit.take();
         if unit::has_systemd() {
-            launcher.unit = find_unit(&unit::describe_all(&["postgres*.service"])?, &side.data).or(of_debian);
+            let units = unit::describe_all(&["postgres*.service"])?;
+            launcher.unit = find_unit(&units, &launcher.directory)
+                .or_else(|| find_unit(&units, &side.data))
+                .or(of_debian);
         }
         Ok(launcher)
     }
@@ -48,10 +54,14 @@ impl<'a> Launcher<'a> {
     pub(super) fn without_systemd(side: &'a Side) -> Result<Launcher<'a>> {
         let recorded =
             files::read(&side.rebuild_marker().unwrap_or_else(|| side.data.clone()).join("postmaster.opts"))?;
-        let options = parse_options(&recorded.unwrap_or_default());
-        let mut launcher = Launcher { side, unit: None, log: side.file("startup.log"), options };
+        let (directory, options) = parse_options(&recorded.unwrap_or_default());
         let is_own =
             |file: &PathBuf| Config::read(file).is_ok_and(|config| files::is_same(&config.data, &side.data));
+        let directory = directory.filter(|path| {
+            path.is_absolute() && !files::is_same(path, &side.data) && is_own(&path.join(MAIN_FILE))
+        });
+        let directory = directory.unwrap_or_else(|| side.data.clone());
+        let mut launcher = Launcher { side, unit: None, log: side.file("startup.log"), directory, options };
         if let Some(file) = files::matching(DEBIAN_CONFIGS).find(is_own) {
             let cluster =
                 Vec::from_iter(file.iter().skip(3).take(2).map(|part| part.to_string_lossy())).join("-");
@@ -72,13 +82,18 @@ impl<'a> Launcher<'a> {
     }
 
     pub(super) fn config(&self) -> Result<Config> {
-        Config::read(&self.side.file(self.config_file().unwrap_or("postgresql.conf")))
+        Config::read(&self.main_file())
+    }
+
+    /// The file of settings with which it would start the server.
+    pub(super) fn main_file(&self) -> PathBuf {
+        self.directory.join(self.config_file().unwrap_or(MAIN_FILE))
     }
 
     /// The value that a setting would have after a start.
     pub(super) fn setting(&self, name: &str) -> Result<String> {
         let value = program::read(
-            self.side.program("postgres").args(["-C", name, "-D"]).arg(&self.side.data).args(&self.options),
+            self.side.program("postgres").args(["-C", name, "-D"]).arg(&self.directory).args(&self.options),
         );
         value.with_context(|| format!("the settings of {} cannot be read", self.side))
     }
@@ -124,7 +139,7 @@ impl<'a> Launcher<'a> {
         let mut pg_ctl = self.side.program("pg_ctl");
         pg_ctl
             .args(["start", "-w", "-t", "86400", "-o", &options, "-D"])
-            .arg(&self.side.data)
+            .arg(&self.directory)
             .arg("-l")
             .arg(&self.log);
         pg_ctl.stdout(Stdio::null()).spawn().context("cannot run pg_ctl")
@@ -229,15 +244,16 @@ pub(super) fn shell_words<'a>(words: impl Iterator<Item = &'a str>) -> String {
     Vec::from_iter(words.map(|word| format!("'{}'", word.replace('\'', r"'\''")))).join(" ")
 }
 
-/// The options in `postmaster.opts`, without the data directory.
-fn parse_options(text: &str) -> Vec<String> {
+/// The value of `-D` in `postmaster.opts`, and the other options.
+fn parse_options(text: &str) -> (Option<PathBuf>, Vec<String>) {
     let quoted = text.trim_end().split_once('"').and_then(|(_, rest)| rest.strip_suffix('"'));
     let words = quoted.into_iter().flat_map(|quoted| quoted.split("\" \""));
     let mut options = Vec::from_iter(words.take_while(|word| *word != TEMPORARY).map(str::to_owned));
+    let mut directory = None;
     while let Some(at) = options.iter().position(|word| word == "-D") {
-        options.drain(at..options.len().min(at + 2));
+        directory = options.drain(at..options.len().min(at + 2)).nth(1).map(PathBuf::from);
     }
-    options
+    (directory, options)
 }
 
 /// The unit that runs a server, and names this directory in its command or its environment.
@@ -265,8 +281,9 @@ mod tests {
         let text = format!(
             r#"/bin/postgres "-D" "east" "-k" "" "-c" "a=$(b) c" "{TEMPORARY}" "--primary_conninfo=""#
         );
-        assert_eq!(parse_options(&text), ["-k", "", "-c", "a=$(b) c"]);
-        assert!(parse_options("/bin/postgres\n").is_empty());
+        assert_eq!(parse_options(&text).0, Some("east".into()));
+        assert_eq!(parse_options(&text).1, ["-k", "", "-c", "a=$(b) c"]);
+        assert!(parse_options("/bin/postgres\n").1.is_empty());
     }
 
     #[test]
