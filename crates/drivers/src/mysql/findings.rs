@@ -142,7 +142,7 @@ pub(super) fn of_setup(values: &Values, own: &Server) -> Result<Vec<Finding>> {
         ),
         about(Unfit, "baton-database", own.filters_of_baton(), |names| {
             format!(
-                "the filters {names} leave out the database baton, without which no side can follow after a move; let them pass it"
+                "the filters {names} leave out the database baton, without which no side can follow after a move; let them pass it, for example with a further line `binlog_do_db = baton`"
             )
         }),
         about(Unfit, "channels", own.names("channel"), |names| {
