@@ -23,7 +23,7 @@ pub(crate) struct Results<'a> {
 impl<'a> Results<'a> {
     pub(crate) fn of(state: &'a State, name: &str) -> Option<Results<'a>> {
         let (service, record) = state.service(name)?;
-        let (clients, sides) = (record.clients(), record.wanted_sides());
+        let (clients, sides) = (record.clients(), record.canary_sides());
         Some(Results {
             name: &service.about.name,
             file: service.canary.as_deref(),

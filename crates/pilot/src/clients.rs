@@ -8,6 +8,7 @@ use baton_engine::{Stamp, State};
 use baton_lease::Lapse;
 use baton_plan::canary::MAX_SENDERS;
 
+use crate::canary::Results;
 use crate::facts::Facts;
 use crate::health::Judged;
 
@@ -40,7 +41,7 @@ pub fn senders<'a>(
     agents: &BTreeMap<&'a str, Vec<&'a str>>,
 ) -> Vec<(&'a str, &'a str)> {
     let Some((service, record)) = state.service(name) else { return Vec::new() };
-    let sides = record.wanted_sides();
+    let sides = record.canary_sides();
     let Some(canary) = service.canary.as_ref().filter(|_| !sides.is_empty()) else { return Vec::new() };
     let host_agent = |region: &str| Some(service.managed.as_ref()?.side(region)?.agent.as_str());
     let agent_in = |region: &'a str| {
@@ -97,6 +98,8 @@ pub fn client_news(
     if let Some(outage) = clients.open_outage()
         && !matches!(judged.health_for_clients(), Health::Down | Health::Unknown)
         && is_complete
+        // Without a repair, a commit proves too little: a server also commits its own maintenance.
+        && !(outage.runs.is_empty() && Results::of(state, name)?.outage().is_some())
         && !(samples.is_empty() && awaits_sender(state, name, outage, now))
     {
         // A success between two faults does not end the outage, and neither does a failure from before the repair.
@@ -170,7 +173,7 @@ fn recorded_failure_wall_ms(clients: &Clients, now: Stamp) -> Option<i64> {
 fn awaits_sender(state: &State, name: &str, outage: &Outage, now: Stamp) -> bool {
     state.service(name).is_some_and(|(service, record)| {
         service.canary.is_some()
-            && !record.wanted_sides().is_empty()
+            && !record.canary_sides().is_empty()
             && outage.runs.is_empty()
             && now.time_ms < record.clients().recorded.0.time_ms + SENDER_ABSENCE_MS
     })

@@ -34,7 +34,7 @@ impl World {
     }
 
     pub(crate) fn send_canaries(&mut self) {
-        let wanted = self.state.service("shop").expect("a service").1.wanted_sides();
+        let wanted = self.state.service("shop").expect("a service").1.canary_sides();
         let Some(side) = self.sides().find(|side| wanted.contains(&REGIONS[*side])) else { return };
         let present = Vec::from_iter(
             (0..SENDERS.len()).filter(|sender| self.senders[*sender].away_until_ms <= self.now_ms),

@@ -193,6 +193,38 @@ fn a_pause_does_not_end_the_outage_of_a_stopped_server() {
 }
 
 #[test]
+fn the_canary_of_a_paused_service_goes_on_until_its_outage_ends() {
+    let mut world = World::new(Setting::WithCanary, &ROWS);
+    let seen = |world: &World| {
+        let record = world.state.service("shop").expect("a service").1;
+        (record.clients().open_outage().is_some(), record.canary_sides().len())
+    };
+    world.strike(Fault::Block(0));
+    world.wait(10_000);
+    world.strike(Fault::Pause);
+    world.wait(90_000);
+    assert_eq!(seen(&world), (true, 1));
+
+    world.hosts[0].is_blocked = false;
+    world.wait(10_000);
+    assert_eq!(seen(&world), (false, 0));
+}
+
+#[test]
+fn commits_end_no_outage_while_the_canary_fails_and_nothing_was_repaired() {
+    let mut world = World::new(Setting::WithCanary, &ROWS);
+    world.strike(Fault::Block(0));
+    world.wait(10_000);
+    world.hosts[0].is_blocked = false;
+    for is_cut in [true, false] {
+        world.senders.iter_mut().for_each(|sender| sender.is_cut[0] = is_cut);
+        world.wait(20_000);
+        let clients = world.state.service("shop").expect("a service").1.clients();
+        assert_eq!((clients.outages.len(), clients.open_outage().is_some()), (1, is_cut));
+    }
+}
+
+#[test]
 fn a_lapse_that_no_canary_reports_becomes_one_outage() {
     let mut world = World::new(Setting::Database, &ROWS);
     world.wait(60_000);

@@ -19,8 +19,17 @@ impl ServiceState {
 
     /// The sides that should serve. There are none while a person has paused or stopped the service.
     pub fn wanted_sides(&self) -> Vec<&str> {
+        let is_paused = self.managed().is_some_and(|managed| managed.pause.is_some());
+        if is_paused { Vec::new() } else { self.sides_in_service() }
+    }
+
+    /// The sides that get the canary. A pause ends it only after the present outage, whose end nothing else may show.
+    pub fn canary_sides(&self) -> Vec<&str> {
+        if self.clients.open_outage().is_some() { self.sides_in_service() } else { self.wanted_sides() }
+    }
+
+    fn sides_in_service(&self) -> Vec<&str> {
         match self.managed() {
-            Some(managed) if managed.pause.is_some() => Vec::new(),
             Some(managed) => {
                 let shared = managed
                     .sides
