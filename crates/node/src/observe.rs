@@ -17,6 +17,7 @@ use baton_identity::credentials::Credentials;
 use baton_observe::{Check, Metric, Observed, Sample};
 use baton_plan::plan::Plan;
 
+use crate::blocking::in_place;
 use crate::clock::wall_ms;
 use crate::leader::canaries::Latency;
 use crate::leader::term::CurrentTerm;
@@ -137,7 +138,7 @@ impl Observed for Observation {
         if self.cluster.cannot_write().is_none() && self.cluster.has_majority() {
             metrics.extend(self.cluster.read(state_metrics));
             metrics.extend(self.cluster.read(copy_metrics));
-            metrics.extend(self.cluster.read(service_metrics));
+            metrics.extend(in_place(|| self.cluster.read(service_metrics)));
             metrics.push(self.undelivered_metric());
             let term = self.current.borrow().clone();
             let latencies = term.map(|term| term.canaries.latencies(term.clock.now())).unwrap_or_default();

@@ -10,9 +10,10 @@ use baton_plan::automation::Kind;
 use baton_plan::canary::Canary;
 use baton_plan::params::ParamScope;
 use futures::future::join_all;
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 
 use super::canaries::Version;
+use super::pace::Pace;
 use super::term::LeaderTerm;
 use crate::grpc::convert;
 
@@ -28,13 +29,12 @@ const DRILL_PREFIX: &str = "run:";
 /// Watches the clients of all services and drills while this coordinator leads.
 pub(super) async fn follow(term: &LeaderTerm) {
     let term_began_ms = term.clock.now().time_ms;
+    let mut pace = Pace::default();
     loop {
-        let began = Instant::now();
-        let commands = term.cluster.read(|state| round(term, state, term_began_ms));
-        let rest = (began.elapsed() * REST_FACTOR).clamp(ROUND_INTERVAL, MAX_ROUND_INTERVAL);
+        let commands = pace.run(|| term.cluster.read(|state| round(term, state, term_began_ms)));
         // What is not recorded is still news in the next round.
         join_all(commands.into_iter().map(|command| term.proposer.propose(command))).await;
-        sleep(rest).await;
+        sleep(pace.rest(REST_FACTOR, ROUND_INTERVAL, MAX_ROUND_INTERVAL)).await;
     }
 }
 
@@ -50,7 +50,7 @@ fn round(term: &LeaderTerm, state: &State, term_began_ms: u64) -> Vec<Command> {
     for name in state.service_names() {
         let senders = baton_pilot::senders(state, name, &agents);
         let Some((_, record)) = state.service(name) else { continue };
-        let (sides, revision) = (record.wanted_sides(), record.clients().revision);
+        let (sides, revision) = (record.canary_sides(), record.clients().revision);
         for (_, agent) in &senders {
             let file = state.automations.by_name().get(&(Kind::Service, name.to_owned()));
             let version =
@@ -116,7 +116,7 @@ pub(super) fn login_query(
     let canary @ Canary { request, .. } = service.canary.as_deref()?;
     let can_only_connect =
         canary.is_sent_by_driver() || matches!(request.command, baton_plan::plan::Command::Native(_));
-    if record.wanted_sides().contains(&region) || !can_only_connect {
+    if record.canary_sides().contains(&region) || !can_only_connect {
         return None;
     }
     let fails = |sender: &str| {
@@ -135,7 +135,7 @@ pub(super) fn login_query(
 
 fn encode_service(state: &State, name: &str, sender: &str) -> Option<api::Canary> {
     let (service, record) = state.service(name)?;
-    let (canary, wanted) = (service.canary.as_deref()?, record.wanted_sides());
+    let (canary, wanted) = (service.canary.as_deref()?, record.canary_sides());
     let sides = service.managed.as_ref().map_or(&[][..], |managed| &managed.sides);
     let target = |region: &&str| {
         let mut values = sides

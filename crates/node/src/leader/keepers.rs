@@ -14,9 +14,10 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::clock::wall_ms;
+use crate::leader::pace::Pace;
 use crate::leader::propose::RETRY_INTERVAL;
 use crate::leader::term::LeaderTerm;
-use crate::locks::lock;
+use crate::locks::lock_in_place;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The leader rests for this many times as long as it took to look at all leases.
@@ -26,6 +27,8 @@ const IDLE_FACTOR: u32 = 40;
 const MAX_POLL_INTERVAL: Duration = Duration::from_millis(300);
 const REPORT_TIMEOUT: Duration = Duration::from_millis(2 * RENEW_INTERVAL_MS + 500);
 const SIDES_LIFETIME: Duration = Duration::from_millis(500);
+/// Each keeper of a region gets the whole list after a change, so a long list is renewed less often.
+const LIFETIME_PER_SIDE: Duration = Duration::from_millis(2);
 const QUORUM_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The promises and reports of one term.
@@ -40,7 +43,7 @@ pub(super) struct Keepers {
 
 /// The permit of a service. The caller has made a linearizable read since the request came.
 pub(crate) fn answer(term: &LeaderTerm, service: &str, report: Report) -> Option<Permit> {
-    let mut leaders = lock(&term.keepers.leaders);
+    let mut leaders = lock_in_place(&term.keepers.leaders);
     term.cluster.read(|state| {
         let (lease, now_ms) = (state.trusted_lease(service)?, term.clock.now().time_ms);
         if !lease.seen().keepers.iter().flatten().any(|known| *known == report.status) {
@@ -56,8 +59,10 @@ pub(crate) fn answer(term: &LeaderTerm, service: &str, report: Report) -> Option
 /// The sides in a region that need a keeper. Each keeper there picks those of its own host.
 /// `None` if the keeper has them.
 pub(crate) fn news_of_sides(term: &LeaderTerm, region: &str, known_digest: u64) -> Option<LeasedSides> {
-    let mut lists = lock(&term.keepers.sides);
-    lists.retain(|_, (made, _)| made.elapsed() < SIDES_LIFETIME);
+    let mut lists = lock_in_place(&term.keepers.sides);
+    lists.retain(|_, (made, list)| {
+        made.elapsed() < SIDES_LIFETIME.max(LIFETIME_PER_SIDE.mul_f64(list.sides.len() as f64))
+    });
     let make = || (Instant::now(), term.cluster.read(|state| sides_in(state, region)));
     let (_, sides) = lists.entry(region.to_owned()).or_insert_with(make);
     (sides.digest != known_digest).then(|| sides.clone())
@@ -85,7 +90,8 @@ pub(crate) async fn await_reports(
 ) -> Result<(), String> {
     let (since_ms, deadline) = (term.clock.now().time_ms, Instant::now() + REPORT_TIMEOUT);
     let is_silent = |region: &String| {
-        lock(&term.keepers.leaders).get(service).and_then(|leader| leader.heard_ms(region)) < Some(since_ms)
+        lock_in_place(&term.keepers.leaders).get(service).and_then(|leader| leader.heard_ms(region))
+            < Some(since_ms)
     };
     while let Some(silent) = term.cluster.read(&regions).into_iter().find(is_silent) {
         if Instant::now() >= deadline {
@@ -98,24 +104,23 @@ pub(crate) async fn await_reports(
 
 /// Records each change while this coordinator leads.
 pub(super) async fn follow(term: &LeaderTerm) {
+    let mut pace = Pace::default();
     loop {
-        let began = Instant::now();
-        let proposals = join_all(changes(term).into_iter().map(|command| term.proposer.propose(command)));
-        let took = began.elapsed();
-        let (results, ()) = tokio::join!(proposals, sleep((took * REST_FACTOR).min(MAX_POLL_INTERVAL)));
+        let proposals =
+            join_all(pace.run(|| changes(term)).into_iter().map(|command| term.proposer.propose(command)));
+        let (results, ()) =
+            tokio::join!(proposals, sleep(pace.rest(REST_FACTOR, Duration::ZERO, MAX_POLL_INTERVAL)));
         if results.iter().any(Result::is_err) {
             sleep(RETRY_INTERVAL).await;
         }
-        let _ = timeout(
-            (took * IDLE_FACTOR).clamp(POLL_INTERVAL, MAX_POLL_INTERVAL),
-            term.keepers.news.notified(),
-        )
-        .await;
+        let _ =
+            timeout(pace.rest(IDLE_FACTOR, POLL_INTERVAL, MAX_POLL_INTERVAL), term.keepers.news.notified())
+                .await;
     }
 }
 
 fn changes(term: &LeaderTerm) -> Vec<Command> {
-    let mut leaders = lock(&term.keepers.leaders);
+    let mut leaders = lock_in_place(&term.keepers.leaders);
     // Without a quorum it answers no keeper, so their silence would mean nothing.
     if !term.cluster.is_followed(QUORUM_TIMEOUT) {
         leaders.clear();

@@ -8,8 +8,9 @@ use baton_engine::managed::Order;
 use baton_engine::{Command, Stamp, State};
 use baton_storage::log::random_id;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{sleep, timeout};
 
+use crate::leader::pace::Pace;
 use crate::leader::propose::ProposeError;
 use crate::leader::sides::{SideQuestion, due_questions};
 use crate::leader::term::LeaderTerm;
@@ -21,7 +22,6 @@ const ROUND_INTERVAL: Duration = Duration::from_millis(100);
 const REST_FACTOR: u32 = 30;
 /// The same while clients wait for a service.
 const URGENT_REST_FACTOR: u32 = 6;
-/// A round also takes long if the machine is busy, and an outage must not wait for that.
 const MAX_REST: Duration = Duration::from_secs(1);
 const MIN_ROUND_INTERVAL: Duration = Duration::from_millis(2);
 /// The pause after an order that was refused, or a question that got no answer.
@@ -36,91 +36,88 @@ enum Subject {
     Pooler { service: String, index: usize },
 }
 
+#[derive(Default)]
+struct Tasks {
+    busy: BTreeSet<Subject>,
+    running: JoinSet<Subject>,
+}
+
+impl Tasks {
+    /// Does nothing while the subject is busy. It stays so for a moment if its work has no result.
+    fn start(&mut self, subject: Subject, work: impl Future<Output = Option<()>> + Send + 'static) {
+        if self.busy.insert(subject.clone()) {
+            self.running.spawn(async move {
+                if work.await.is_none() {
+                    sleep(RETRY_INTERVAL).await;
+                }
+                subject
+            });
+        }
+    }
+}
+
 /// Steers all managed services while this coordinator leads.
 pub(super) async fn follow(term: &Arc<LeaderTerm>) {
-    let (mut busy, mut tasks) = (BTreeSet::<Subject>::new(), JoinSet::new());
+    let (mut tasks, mut pace) = (Tasks::default(), Pace::default());
     let mut applied = term.cluster.machine().applied();
     loop {
-        while let Some(Ok(subject)) = tasks.try_join_next() {
-            busy.remove(&subject);
+        while let Some(Ok(subject)) = tasks.running.try_join_next() {
+            tasks.busy.remove(&subject);
         }
-        let (began, now) = (Instant::now(), term.clock.now());
         applied.borrow_and_update();
-        let names = term.cluster.read(managed_names);
-        for name in &names {
-            let (questions, transfer, steering) = term.cluster.read(|state| {
-                (
-                    due_questions(state, name, now),
-                    baton_pilot::due_transfer(state, name, now),
-                    decide(state, name, now),
-                )
-            });
-            for question in questions {
-                let (term, subject) = (Arc::clone(term), Subject::Side(question.clone()));
-                if busy.insert(subject.clone()) {
-                    tasks.spawn(attempt(subject, async move { question.ask(&term).await }));
-                }
-            }
-            if let Some(transfer) = transfer
-                && busy.iter().filter(|subject| matches!(subject, Subject::Rescue { .. })).count()
-                    < rescue::MAX_TRANSFERS
-                && let subject = (Subject::Rescue { service: name.clone() })
-                && busy.insert(subject.clone())
-            {
-                let (term, service) = (Arc::clone(term), name.clone());
-                tasks.spawn(attempt(
-                    subject,
-                    async move { rescue::carry_out(&term, &service, transfer).await },
-                ));
-            }
-            for (index, order) in
-                term.cluster.read(|state| pooler_orders(state, name, now)).into_iter().flatten().enumerate()
-            {
-                let (term, service, subject) =
-                    (Arc::clone(term), name.clone(), Subject::Pooler { service: name.clone(), index });
-                if busy.insert(subject.clone()) {
-                    tasks.spawn(attempt(subject, async move {
-                        poolers::align(&term, &service, index, order).await
-                    }));
-                }
-            }
-            let (term, name, subject) =
-                (Arc::clone(term), name.clone(), Subject::Orders { service: name.clone() });
-            if let Some(steering) = steering
-                && busy.insert(subject.clone())
-            {
-                tasks.spawn(async move {
-                    steer(&term, &name, steering).await;
-                    subject
-                });
-            }
-        }
-        let factor = if term.cluster.read(has_outage) { URGENT_REST_FACTOR } else { REST_FACTOR };
-        sleep((began.elapsed() * factor).min(MAX_REST).max(if names.is_empty() {
-            RETRY_INTERVAL
-        } else {
-            MIN_ROUND_INTERVAL
-        }))
-        .await;
+        let (names, now) = (term.cluster.read(managed_names), term.clock.now());
+        let urgent = pace.run(|| names.iter().filter(|name| attend(term, name, now, &mut tasks)).count());
+        let factor = if urgent > 0 { URGENT_REST_FACTOR } else { REST_FACTOR };
+        let shortest = if names.is_empty() { RETRY_INTERVAL } else { MIN_ROUND_INTERVAL };
+        sleep(pace.rest(factor, shortest, MAX_REST)).await;
         let _ = timeout(ROUND_INTERVAL, applied.changed()).await;
     }
 }
 
-/// Keeps a subject busy for a moment if its work has no result.
-async fn attempt(subject: Subject, work: impl Future<Output = Option<()>>) -> Subject {
-    if work.await.is_none() {
-        sleep(RETRY_INTERVAL).await;
+/// Starts the work that is due for one service. True if its clients may be waiting.
+fn attend(term: &Arc<LeaderTerm>, name: &str, now: Stamp, tasks: &mut Tasks) -> bool {
+    let (questions, transfer, orders, steering, is_urgent) = term.cluster.read(|state| {
+        let record = state.service(name).and_then(|(_, record)| record.managed());
+        (
+            due_questions(state, name, now),
+            baton_pilot::due_transfer(state, name, now),
+            pooler_orders(state, name, now),
+            decide(state, name, now),
+            record.is_some_and(|record| record.down_since.is_some() || !record.tasks.is_empty()),
+        )
+    });
+    let owned = || (Arc::clone(term), name.to_owned());
+    for question in questions {
+        let term = Arc::clone(term);
+        tasks.start(Subject::Side(question.clone()), async move { question.ask(&term).await });
     }
-    subject
+    if let Some(transfer) = transfer
+        && tasks.busy.iter().filter(|subject| matches!(subject, Subject::Rescue { .. })).count()
+            < rescue::MAX_TRANSFERS
+    {
+        let (term, service) = owned();
+        tasks.start(Subject::Rescue { service: service.clone() }, async move {
+            rescue::carry_out(&term, &service, transfer).await
+        });
+    }
+    for (index, order) in orders.into_iter().flatten().enumerate() {
+        let (term, service) = owned();
+        tasks.start(Subject::Pooler { service: service.clone(), index }, async move {
+            poolers::align(&term, &service, index, order).await
+        });
+    }
+    if let Some(steering) = steering {
+        let (term, service) = owned();
+        tasks.start(Subject::Orders { service: service.clone() }, async move {
+            steer(&term, &service, steering).await;
+            Some(())
+        });
+    }
+    is_urgent
 }
 
 fn pooler_orders(state: &State, name: &str, now: Stamp) -> Option<Vec<baton_pilot::PoolerOrder>> {
     Some(vec![baton_pilot::pooler_order(state, name, now)?; state.managed(name, now)?.file.poolers.len()])
-}
-
-fn has_outage(state: &State) -> bool {
-    let mut records = state.service_names().filter_map(|name| state.service(name)?.1.managed());
-    records.any(|record| record.down_since.is_some() || !record.tasks.is_empty())
 }
 
 fn managed_names(state: &State) -> Vec<String> {

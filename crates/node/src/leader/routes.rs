@@ -8,10 +8,14 @@ use baton_api as api;
 use baton_engine::{Route, State};
 use tokio::time::sleep;
 
+use super::pace::Pace;
 use super::term::LeaderTerm;
 
 /// The shortest time between two looks at all services.
 const REFRESH_INTERVAL: Duration = Duration::from_millis(200);
+const MAX_REFRESH_INTERVAL: Duration = Duration::from_secs(1);
+/// The leader rests for this many times as long as a look took.
+const REST_FACTOR: u32 = 30;
 
 /// The values of a side that a client needs. The password is only a place on the agent's host.
 const OF_CLIENTS: [&str; 7] =
@@ -58,11 +62,12 @@ impl Routes {
 pub(super) async fn follow(term: &LeaderTerm) {
     let mut applied = term.cluster.machine().applied();
     applied.mark_changed();
+    let mut pace = Pace::default();
     while applied.changed().await.is_ok() {
-        let routes = term.cluster.read(Routes::of);
+        let routes = pace.run(|| term.cluster.read(Routes::of));
         if routes != *term.routes.borrow() {
             term.routes.send_replace(routes);
         }
-        sleep(REFRESH_INTERVAL).await;
+        sleep(pace.rest(REST_FACTOR, REFRESH_INTERVAL, MAX_REFRESH_INTERVAL)).await;
     }
 }

@@ -29,6 +29,7 @@ use tonic::Status;
 use super::plans::check;
 use super::{Handled, OperatorService, format_regions, known_regions, unexpected, without_roles};
 use crate::access::claims;
+use crate::blocking::in_place_if;
 use crate::checksum::Checksum;
 use crate::grpc::catalogue::TemplateCatalogue;
 use crate::grpc::view;
@@ -121,7 +122,9 @@ impl OperatorService {
         let kind = parse_kind(&request.kind)?;
         let name = (!request.name.is_empty()).then_some(request.name.as_str());
         let revision = self.revision(request.stale).await?;
-        let mut answer = self.cluster.read(|state| view::automations(state, kind, name, revision));
+        let mut answer = in_place_if(name.is_none(), || {
+            self.cluster.read(|state| view::automations(state, kind, name, revision))
+        });
         let machine = self.cluster.machine();
         for firing in answer.automations.iter_mut().flat_map(|automation| &mut automation.firings) {
             let status = machine.read(|state| state.runs.get(&firing.run).map(|run| run.status));
