@@ -355,4 +355,8 @@ changes! {
     REPLACED_DATABASES = 7 => notices_other_database;
     /// A failover first gives the successor the log that only the old primary has.
     RESCUE = 7 => rescues_logs;
+    /// A side that was started against the record pages again when it fails again.
+    RELAPSES = 7 => pages_relapses;
+    /// A `returned` trigger asks after its last run was undone.
+    UNDONE_RETURNS = 7 => doubts_undone_returns;
 }

@@ -264,6 +264,9 @@ impl State {
                 "the region is no longer isolated or lost, and nothing has deactivated the service there"
                     .to_owned()
             }
+            Activity::Unknown(Doubt::Drift { .. }) if side.history.has_relapsed => {
+                "its check found it active, against the record, and now finds it inactive".to_owned()
+            }
             Activity::Unknown(Doubt::Drift { found_active }) => {
                 format!("its check found it {}, against the record", Activity::of(*found_active).word())
             }

@@ -11,8 +11,8 @@ use baton_plan::since::Rules;
 use crate::log::Moment;
 use crate::services::intent::{Change, Intent};
 use crate::services::state::{
-    Activation, Activity, Doubt, History, IsolationFacts, LateStop, Move, Outage, ServiceState, Services,
-    Side,
+    Activation, Activity, Doubt, History, IsolationFacts, LateStop, Move, Outage, OutageKind, ServiceState,
+    Services, Side,
 };
 
 /// A service and one of its regions.
@@ -102,6 +102,17 @@ impl Services {
             }
         }
         self.set_without_run(at, key, "its check", activity);
+    }
+
+    /// A relapse is a new outage for the person who has started the side.
+    pub(crate) fn set_relapse(&mut self, (name, region): SideKey<'_>, has_relapsed: bool) {
+        let Some(record) = self.get_mut(name) else { return };
+        record
+            .outage
+            .take_if(|outage| has_relapsed && outage.is_reported && outage.kind == OutageKind::NoSide);
+        if let Some(side) = record.sides.get_mut(region) {
+            side.history.has_relapsed = has_relapsed;
+        }
     }
 
     fn set_without_run(&mut self, at: Moment, key: SideKey<'_>, by: &str, activity: Activity) {

@@ -156,7 +156,7 @@ pub(crate) struct History {
     pub(crate) late_stops: BTreeMap<u64, LateStop>,
     /// What the service's lease shows about its clients, and since when.
     pub(crate) health: Ports,
-    pub(super) health_since_ms: u64,
+    pub(crate) health_since_ms: u64,
     /// The last opening without a permit that the audit has.
     pub(super) opened_wall_ms: Option<i64>,
     /// Since when the record or the lease shows that it takes no writes.
@@ -165,6 +165,9 @@ pub(crate) struct History {
     /// It was closed because it was active without the permit, so it may have writes that no other side has.
     #[serde(with = "since_6")]
     pub(crate) has_own_writes: bool,
+    /// Its check has found it active against the record, and no longer does.
+    #[serde(with = "baton_plan::stored::since_7")]
+    pub(crate) has_relapsed: bool,
 }
 
 /// The place of a stop that may still act. An agent with the same name on another host knows nothing about it.
@@ -279,6 +282,11 @@ impl Side {
         self.activity != Activity::Inactive
     }
 
+    /// Whether its check has found it active against the record.
+    pub(crate) fn is_found_active(&self) -> bool {
+        self.activity == Activity::Unknown(Doubt::Drift { found_active: true })
+    }
+
     pub(super) fn is_only_fenced(&self) -> bool {
         self.history.is_fenced_by_hand && !self.may_be_active()
     }
@@ -305,6 +313,7 @@ impl ServiceState {
     ) {
         let Some(side) = self.sides.get_mut(region) else { return };
         change(side);
+        side.history.has_relapsed &= side.is_found_active();
         self.generation += 1;
         if let Some(by) = by {
             self.changed_by = Some((by.to_owned(), at.stamp.wall_ms));

@@ -125,8 +125,14 @@ impl State {
     pub fn is_service_news(&self, name: &str, region: &str, is_active: bool) -> bool {
         self.records().activity_after_check(name, region, is_active).is_some()
             || self.records().is_second_writer((name, region), is_active)
+            || self.changes_relapse((name, region), is_active)
             || self.has_failed_check(name, region)
             || self.is_check_due(name, region)
+    }
+
+    fn changes_relapse(&self, (name, region): (&str, &str), is_active: bool) -> bool {
+        let side = self.services.side(name, region).filter(|_| self.rules().pages_relapses());
+        side.is_some_and(|side| side.is_found_active() && side.history.has_relapsed == is_active)
     }
 
     /// Whether a side has not been checked since its agent returned.
@@ -173,6 +179,9 @@ impl State {
             }
         }
         if is_current {
+            if self.changes_relapse((name, region), is_active) {
+                self.services.set_relapse((name, region), !is_active);
+            }
             if self.records().is_second_writer((name, region), is_active) {
                 self.services.close_writer(at, (name, region));
             }

@@ -388,7 +388,7 @@ impl State {
             .map(|wall_ms| Stamp { time_ms: cause.began_ms.unwrap_or(at.stamp.time_ms), wall_ms });
         let run = self.draft_run(at, start)?;
         if let Some(doubt) = self
-            .doubt_about_writes(trigger, cause)
+            .doubt_about_return(trigger, cause)
             .or_else(|| self.doubt_about_side(at, trigger, &run, began))
         {
             return Some(format!(", but {doubt}"));

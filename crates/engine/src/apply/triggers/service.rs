@@ -16,7 +16,7 @@ use crate::run::step::Status;
 use crate::services::direction::inferred;
 use crate::services::intent::Intent;
 use crate::state::State;
-use crate::triggers::firing::Cause;
+use crate::triggers::firing::{Cause, Firing};
 use crate::triggers::held_starts::Condition;
 
 impl State {
@@ -202,16 +202,27 @@ impl State {
         })
     }
 
-    /// Why a run for a side that has returned may destroy data.
-    pub(super) fn doubt_about_writes(&self, trigger: &Trigger, cause: &Cause) -> Option<String> {
+    /// Why a run for a side that has returned may destroy data, or begin a loop: the undo of `follows` closes the side again.
+    pub(super) fn doubt_about_return(&self, trigger: &Trigger, cause: &Cause) -> Option<String> {
         let When::Service(ServiceCondition { service, event: ServiceEvent::Returned, .. }) = &trigger.when
         else {
             return None;
         };
         let region = cause.labels.get("region")?;
-        self.services.side(service, region)?.history.has_own_writes.then(|| {
-            format!("{region} was active without the permit, and would lose the writes that it has taken")
-        })
+        let history = &self.services.side(service, region)?.history;
+        if history.has_own_writes {
+            return Some(format!(
+                "{region} was active without the permit, and would lose the writes that it has taken"
+            ));
+        }
+        let firings = self.automations.get(Kind::Trigger, &trigger.about.name)?.state.firings();
+        let has_closed_it = |firing: &&Firing| {
+            firing.at.stamp.time_ms < history.health_since_ms
+                && firing.ended.is_none_or(|end| history.health_since_ms <= end.at_ms())
+        };
+        let run = firings.iter().filter(has_closed_it).find_map(|firing| firing.result.run())?;
+        (history.health == Ports::Closed && self.rules().doubts_undone_returns())
+            .then(|| format!("{run} has closed it again"))
     }
 
     /// Withdraws a trigger's question whether a run shall begin, if the records of its services have answered it.
