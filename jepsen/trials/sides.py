@@ -5,12 +5,13 @@ from pathlib import Path
 
 from lab.client import Client
 from lab.cluster import Cluster
-from lab.postgres import NEEDS, TABLE, Postgres, managed_spec
+from lab.postgres import NEEDS, TABLE, Postgres, make_folder, managed_spec
 from lab.system import Failure, Json, wait_for
 from lab.world import PROGRAMS, REGIONS, ROOT, World, install
 from trials.trial import Group, Suite
 
 SEVEN = [*REGIONS, "east-a", "east-b", "south", "central"]
+ARCHIVE = ROOT / "archive"
 
 
 class Shop:
@@ -147,6 +148,25 @@ def copy_is_ahead(shop: Shop) -> None:
     shop.await_copies("east", "north")
     assert "failed" not in shop.cluster.baton("run", "list", "--plan", "shop-follow")
     assert shop.client.lost(shop.servers["north"]) == shop.client.lost(shop.servers["east"]) != []
+
+
+@group.trial(REGIONS, f"archive_mode=on\narchive_command='cp %p {ARCHIVE}/%f'\nrestore_command='cp {ARCHIVE}/%f %p'")
+def archive_goes_past_the_fork(shop: Shop) -> None:
+    """The old primary archives its last segment after the failover, and before north follows the new one."""
+    make_folder(ARCHIVE)
+    shop.keep(*REGIONS)
+    shop.apply(*REGIONS)
+    shop.await_whole(*REGIONS)
+    shop.world.kill("agent", "north")
+    shop.servers["north"].kill()
+    segment = shop.servers["east"].sql("SELECT pg_walfile_name(pg_current_wal_lsn())")
+    shop.world.cut("east")
+    shop.await_copies("west")
+    shop.servers["east"].control("stop", "--no-wait")
+    wait_for("the last segment of east", (ARCHIVE / segment).exists)
+    shop.world.spawn("agent", "north")
+    shop.await_copies("west", "north")
+    assert "failed" not in shop.cluster.baton("run", "list", "--plan", "shop-follow")
 
 
 @group.trial()

@@ -116,8 +116,11 @@ fn rejoin(launcher: &Launcher<'_>, primary: &Primary) -> Result<RejoinMethod> {
     replace::drop_slots(side, primary)?;
     clear_targets(launcher)?;
     let has_archive = launcher.config()?.get("restore_command").is_some();
-    if method == RejoinMethod::Follow && has_run && (has_archive || primary.has_log(own.end.unwrap_or(0))?) {
-        if Standby::configure(launcher, primary)?.start()? {
+    let has_log = primary.has_log(own.end.unwrap_or(0))?;
+    if method == RejoinMethod::Follow && has_run && (has_archive || has_log) {
+        let standby = Standby::configure(launcher, primary)?;
+        let avoids_archive = has_archive && has_log && fork.is_some();
+        if avoids_archive && standby.start_without_archive()? || standby.start()? {
             return Ok(RejoinMethod::Follow);
         }
         println!("neither the primary nor the archive has the log that this server needs");

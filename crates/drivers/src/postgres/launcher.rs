@@ -23,8 +23,7 @@ const TEMPORARY: &str = "--baton.temporary=on";
 /// With this line, no checkpoint removes log that a standby or a rewind still needs.
 const HOLD_LOG: (&str, &str) = ("wal_keep_size", "1000TB");
 /// With this line, a standby finds nothing in its archive.
-pub(super) const SKIP_ARCHIVE: (&str, &str) =
-    ("restore_command", "false # until Baton has promoted this server");
+pub(super) const SKIP_ARCHIVE: (&str, &str) = ("restore_command", "false # until Baton has ended its step");
 
 pub(super) const TIMELINE: &str = "recovery_target_timeline";
 
