@@ -6,7 +6,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use baton_client::view::{EventKind, RunStatus, RunView, ServiceState, StepStatus, StepView};
+use baton_client::view::{
+    ClusterStatus, EventKind, Member, RunStatus, RunView, ServiceState, StepStatus, StepView,
+};
 use baton_client::{Client, Origin, Start, WatchEvent};
 
 use rustix::process::Signal;
@@ -21,6 +23,8 @@ const SERVICE: &str = include_str!("../../../../cluster/local/shop.yaml");
 const RUN_TIMEOUT: Duration = Duration::from_secs(50);
 /// Time limit for the killed coordinator to catch up.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(15);
+const ELECTION_TIMEOUT: Duration = Duration::from_secs(15);
+const POLL_INTERVAL: Duration = Duration::from_millis(25);
 /// More events than the run has.
 const MAX_EVENTS: u32 = 500;
 
@@ -80,9 +84,21 @@ pub(crate) async fn interrupt(
     Ok(DemoResult { run, interrupted_step: kill.step, takeover_ms })
 }
 
+/// A busy machine can cause further elections.
+async fn await_leader(client: &Client) -> Result<(Member, ClusterStatus)> {
+    let began = Instant::now();
+    loop {
+        let status = client.cluster_status().await?;
+        if let Some(leader) = status.leading_member().cloned() {
+            return Ok((leader, status));
+        }
+        anyhow::ensure!(began.elapsed() < ELECTION_TIMEOUT, "nobody leads");
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
 async fn print_cluster(client: &Client, progress: &Progress) -> Result<()> {
-    let status = client.cluster_status().await?;
-    let leader = status.leading_member().context("nobody leads")?;
+    let (leader, status) = await_leader(client).await?;
     progress.event(&format!("coordinator {} in {} leads, in term {}", leader.id, leader.region, status.term));
     for agent in &status.agents {
         progress.note(&format!("agent {} serves {} with {} slots", agent.name, agent.region, agent.slots));
@@ -152,7 +168,7 @@ async fn kill_leader(
     step: &StepView,
     progress: &Progress,
 ) -> Result<Kill> {
-    let leader = client.cluster_status().await?.leader.context("nobody leads")?;
+    let leader = await_leader(client).await?.0.id;
     let process = cluster.server(leader).with_context(|| format!("there is no coordinator {leader}"))?;
     let pid = process.pid();
     let at_ms = jiff::Timestamp::now().as_millisecond();
@@ -173,8 +189,7 @@ async fn measure_takeover(client: &Client, run: &str, kill: &Kill) -> Result<u12
 }
 
 async fn print_takeover(client: &Client, kill: &Kill, takeover_ms: u128, progress: &Progress) -> Result<()> {
-    let status = client.cluster_status().await?;
-    let leader = status.leading_member().context("nobody leads")?;
+    let (leader, status) = await_leader(client).await?;
     anyhow::ensure!(leader.id != kill.leader, "coordinator {} was killed and leads", kill.leader);
     progress.good(&format!(
         "coordinator {} in {} was elected in term {} and has taken the run over, {takeover_ms} ms after the kill",
@@ -228,8 +243,7 @@ async fn restart_coordinator(
     anyhow::ensure!(was_killed, "coordinator {id} was not killed");
     process.restart()?;
     loop {
-        let status = client.cluster_status().await?;
-        let leader = status.leading_member().context("nobody leads")?;
+        let (leader, status) = await_leader(client).await?;
         let back = status.members.iter().find(|member| member.id == id);
         if back.is_some_and(|member| member.reachable && member.applied >= leader.applied) {
             let applied = leader.applied.unwrap_or_default();
@@ -240,6 +254,6 @@ async fn restart_coordinator(
         if at.elapsed() > CATCH_UP_TIMEOUT {
             bail!("coordinator {id} did not catch up within {} s", CATCH_UP_TIMEOUT.as_secs());
         }
-        tokio::time::sleep(Duration::from_millis(25)).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
