@@ -65,6 +65,8 @@ def follow(world: World, password: str) -> None:
     world.spawn("subscriber", "north", *console, "SUBSCRIBE", "+switch-master")
     news = ROOT / "subscriber-north.log"
     wait_for("a subscription", lambda: "+switch-master" in news.read_text())
+    # An agent must not go on believing a leader that is cut off together with it.
+    cluster.lead_from("east")
     cluster.baton("service", "move", "cache", "--to", "east", "--wait")
     await_clients(east)
     wait_for("the news of the move", lambda: f"My_Master {west.host} 6379 {east.host} 6379" in news.read_text())

@@ -26,6 +26,8 @@ use crate::locks::lock;
 use crate::raft::Cluster;
 use crate::tasks::spawn;
 
+const SLOW_QUORUM: Duration = Duration::from_secs(2);
+
 /// The longest time between two checks of the leases.
 const LEASE_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
@@ -148,6 +150,11 @@ impl LeaderTerm {
     /// Without a quorum the agent should look for the newer leader.
     pub(crate) fn is_followed(&self) -> bool {
         self.cluster.is_followed(self.margin)
+    }
+
+    /// Whether the quorum has been missing for longer than a slow disk explains.
+    pub(crate) fn is_cut_off(&self) -> bool {
+        !self.cluster.is_followed(self.margin + SLOW_QUORUM)
     }
 
     /// Handles a renewal as [`Leases::renew`]. Without a quorum there is no answer.

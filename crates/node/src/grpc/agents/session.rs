@@ -143,7 +143,10 @@ impl Session {
         }
         let confirmed = if sabotage::planted(Bug::OneWayHeartbeat) { u64::MAX } else { renew.answered };
         let renewal = Renewal { sequence: renew.sequence, confirmed, busy: self.dispatcher.is_busy() };
-        let Some(pace) = self.term.renew_lease(&self.instance, renewal) else { return Ok(()) };
+        let Some(pace) = self.term.renew_lease(&self.instance, renewal) else {
+            // Queries would keep the session alive, and the agent would go on giving this leader's routes to clients.
+            return if self.term.is_cut_off() { Err(SessionClosed) } else { Ok(()) };
+        };
         let renew_ms = u64::try_from(pace.as_millis()).ok();
         let may_end = Some(renew.leaving && self.is_idle());
         let renewed = api::Renewed { sequence: renew.sequence, renew_ms, may_end, servers: Vec::new() };
