@@ -119,8 +119,9 @@ fn rejoin(launcher: &Launcher<'_>, primary: &Primary) -> Result<RejoinMethod> {
     let has_log = primary.has_log(own.end.unwrap_or(0))?;
     if method == RejoinMethod::Follow && has_run && (has_archive || has_log) {
         let standby = Standby::configure(launcher, primary)?;
+        // The archive may have the segment of the fork only as the old primary has ended it, and the server would replay that past the fork.
         let avoids_archive = has_archive && has_log && fork.is_some();
-        if avoids_archive && standby.start_without_archive()? || standby.start()? {
+        if avoids_archive && launcher.without_archive(|| standby.start())? || standby.start()? {
             return Ok(RejoinMethod::Follow);
         }
         println!("neither the primary nor the archive has the log that this server needs");

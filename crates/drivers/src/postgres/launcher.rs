@@ -23,7 +23,7 @@ const TEMPORARY: &str = "--baton.temporary=on";
 /// With this line, no checkpoint removes log that a standby or a rewind still needs.
 const HOLD_LOG: (&str, &str) = ("wal_keep_size", "1000TB");
 /// With this line, a standby finds nothing in its archive.
-pub(super) const SKIP_ARCHIVE: (&str, &str) = ("restore_command", "false # until Baton has ended its step");
+const SKIP_ARCHIVE: (&str, &str) = ("restore_command", "false # until Baton has ended its step");
 
 pub(super) const TIMELINE: &str = "recovery_target_timeline";
 
@@ -225,6 +225,14 @@ impl<'a> Launcher<'a> {
     pub(super) fn abort(&self) -> Result<()> {
         self.shut_down(Duration::ZERO)?;
         self.side.abort()
+    }
+
+    /// Hides the archive from the server that `start` starts, until `start` returns.
+    pub(super) fn without_archive<T>(&self, start: impl FnOnce() -> Result<T>) -> Result<T> {
+        AutoConf::edit(self.side, |file| file.append(SKIP_ARCHIVE.0, SKIP_ARCHIVE.1))?;
+        let result = start();
+        self.remove_temporary_settings();
+        self.side.signal(Signal::HUP).and(result)
     }
 
     pub(super) fn remove_temporary_settings(&self) {

@@ -5,9 +5,8 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use rustix::process::Signal;
 
-use super::config::AutoConf;
 use super::control::{Control, State, low_limit};
-use super::launcher::{Launcher, SKIP_ARCHIVE};
+use super::launcher::Launcher;
 use super::session::Session;
 use super::side::{STANDBY_SIGNAL, Side};
 use super::slots::{self, AWAITED_SLOTS, copy_name};
@@ -68,12 +67,10 @@ fn prepare_and_promote(side: &Side, progress: &mut Progress) -> Result<()> {
         eprintln!("warning: the server restarts without its restore_command: {trouble}");
         let launcher = Launcher::find(side)?;
         launcher.shut_down(Duration::ZERO)?;
-        AutoConf::edit(side, |file| file.append(SKIP_ARCHIVE.0, SKIP_ARCHIVE.1))?;
-        let promoted = launcher
-            .start(None, || Ok(()))
-            .and_then(|()| await_promotion(side, None, &mut Progress::begin(PROMOTING, None)));
-        launcher.remove_temporary_settings();
-        side.signal(Signal::HUP)?;
+        let promoted = launcher.without_archive(|| {
+            launcher.start(None, || Ok(()))?;
+            await_promotion(side, None, &mut Progress::begin(PROMOTING, None))
+        });
         anyhow::ensure!(
             promoted?,
             "a command of the server does not end; remove restore_command from its command line"

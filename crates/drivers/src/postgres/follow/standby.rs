@@ -13,7 +13,7 @@ use crate::postgres::config::AutoConf;
 use crate::postgres::conninfo::{Conninfo, PASSFILE, write_passfile};
 use crate::postgres::control::LIMITS;
 use crate::postgres::history::History;
-use crate::postgres::launcher::{Launcher, SKIP_ARCHIVE, TIMELINE, is_temporary, shell_words};
+use crate::postgres::launcher::{Launcher, TIMELINE, is_temporary, shell_words};
 use crate::postgres::session::literal;
 use crate::postgres::slots::{self, AWAITED_SLOTS, copy_name};
 use crate::postgres::stop::clear_targets;
@@ -172,15 +172,6 @@ impl<'a> Standby<'a> {
             );
             Ok(!self.primary.has_log(end.unwrap_or(u64::MAX))?)
         })
-    }
-
-    /// The same, with the primary as the only source. The archive may have the segment of the fork
-    /// only as the old primary has ended it, and the server would replay that past the fork.
-    pub(super) fn start_without_archive(&self) -> Result<bool> {
-        AutoConf::edit(self.launcher.side, |file| file.append(SKIP_ARCHIVE.0, SKIP_ARCHIVE.1))?;
-        let streams = self.start();
-        self.launcher.remove_temporary_settings();
-        self.launcher.side.signal(Signal::HUP).and(streams)
     }
 
     /// `gives_up` gets the time without progress.
