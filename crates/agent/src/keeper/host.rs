@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 
+use super::lapses::Lapses;
 use super::listeners::{covers, judge_coverage};
 use super::processes::{self, Standby};
 use super::side::Side;
@@ -26,7 +27,8 @@ pub(super) fn watch(shared: &Arc<Shared>) {
         }
     });
     repeat(shared, DISK_INTERVAL, check_disk);
-    repeat(shared, RENEW_INTERVAL, save_lapses);
+    let mut saved = BTreeMap::new();
+    repeat(shared, RENEW_INTERVAL, move |shared| save_lapses(shared, &mut saved));
 }
 
 fn repeat(shared: &Arc<Shared>, interval: Duration, mut check: impl FnMut(&Shared) + Send + 'static) {
@@ -49,9 +51,17 @@ fn check_disk(shared: &Shared) {
     }
 }
 
-fn save_lapses(shared: &Shared) {
-    let all = Vec::from_iter(shared.sides().values().map(|side| (side.files(), side.lapses.clone())));
-    all.into_iter().for_each(|(files, lapses)| files.write_lapses(lapses));
+fn save_lapses(shared: &Shared, saved: &mut BTreeMap<String, Lapses>) {
+    let earlier = std::mem::take(saved);
+    let all = Vec::from_iter(
+        shared.sides().iter().map(|(service, side)| (service.clone(), side.files(), side.lapses.clone())),
+    );
+    for (service, files, lapses) in all {
+        if earlier.get(&service) != Some(&lapses) {
+            files.write_lapses(lapses.clone());
+        }
+        saved.insert(service, lapses);
+    }
 }
 
 fn check_servers(shared: &Shared, senders: &mut Senders) -> anyhow::Result<()> {
