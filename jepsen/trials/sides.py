@@ -8,10 +8,10 @@ from lab.cluster import Cluster
 from lab.postgres import NEEDS, TABLE, Postgres, make_folder, managed_spec
 from lab.system import Failure, Json, wait_for
 from lab.world import PROGRAMS, REGIONS, ROOT, World, install
+from trials.managed import ARCHIVE
 from trials.trial import Group, Suite
 
 SEVEN = [*REGIONS, "east-a", "east-b", "south", "central"]
-ARCHIVE = ROOT / "archive"
 
 
 class Shop:
