@@ -43,6 +43,13 @@ pub struct Observation {
     pub unfit: Sides,
 }
 
+impl Observation {
+    pub(crate) fn set_fit(&mut self, fit: Sides, others: Sides) {
+        self.has_successor = !fit.is_empty();
+        self.unfit = (others - fit).filter(|_| self.has_successor);
+    }
+}
+
 /// The leader's memory during one term. Times are milliseconds of its monotonic clock.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Leader {
@@ -170,23 +177,27 @@ impl Leader {
         });
 
         // A holder that has just died must keep its timer.
-        (seen.has_successor, seen.unfit) =
-            if bound(permit.holder).is_some_and(|(age_ms, _)| age_ms <= RENEW_INTERVAL_MS) {
-                let is_fit = |status: &Status| {
-                    lease.is_bound(status) && status.answers_clients() && status.fault.is_none()
-                };
-                let fit = permit
-                    .followers
-                    .filter(|side| seen.keepers[side].as_ref().is_some_and(is_fit) && can_take_over(side));
-                // A further candidate that the holder cannot reach would make it depend on the leader.
-                let missed = bound(permit.holder).map_or(&[][..], |(_, report)| &report.status.missed);
-                let is_reached =
-                    |side: Side| lease.regions().len() == 2 || !missed.contains(&lease.regions()[side]);
-                let fit = fit.filter(|side| permit.candidates.contains(side) || is_reached(side));
-                if fit.is_empty() { (false, Sides::NONE) } else { (true, permit.others() - fit) }
-            } else {
-                (known.has_successor, known.unfit)
+        if bound(permit.holder).is_some_and(|(age_ms, _)| age_ms <= RENEW_INTERVAL_MS) {
+            let is_fit = |side: Side, status: &Status| {
+                // The keeper of a fallback that has just become a copy may not have opened it yet.
+                let answers = status.answers_clients()
+                    || !permit.followers.contains(side)
+                    || permit.candidates.contains(side)
+                        && status.permit.as_ref().is_some_and(|own| !own.opens(side));
+                lease.is_bound(status) && answers && status.fault.is_none()
             };
+            let fit = ((permit.followers | lease.fallbacks) - permit.holder).filter(|side| {
+                seen.keepers[side].as_ref().is_some_and(|status| is_fit(side, status)) && can_take_over(side)
+            });
+            // A further candidate that the holder cannot reach would make it depend on the leader.
+            let missed = bound(permit.holder).map_or(&[][..], |(_, report)| &report.status.missed);
+            let is_reached =
+                |side: Side| lease.regions().len() == 2 || !missed.contains(&lease.regions()[side]);
+            let fit = fit.filter(|side| permit.candidates.contains(side) || is_reached(side));
+            seen.set_fit(fit, permit.others());
+        } else {
+            (seen.has_successor, seen.unfit) = (known.has_successor, known.unfit);
+        }
 
         // Each renewal by the keepers has needed every witness, so the quietest one counts.
         let quiet_ms =

@@ -1,6 +1,6 @@
 //! The replicated state of one lease. Each method notes a fact or a wish, and `advance` derives the permit from them.
 
-use baton_plan::stored::since_6;
+use baton_plan::stored::{since_6, since_7};
 use serde::{Deserialize, Serialize};
 
 use crate::leader::{Observation, Promises};
@@ -30,6 +30,9 @@ pub struct Lease {
     /// The other sides that are no witnesses, while there is a timer.
     #[serde(with = "since_6")]
     bystanders: Sides,
+    /// The sides that may be candidates although they are closed. They have not followed the holder yet.
+    #[serde(with = "since_7")]
+    pub(crate) fallbacks: Sides,
 }
 
 /// Who should have the permit.
@@ -339,8 +342,7 @@ impl Lease {
                 candidates,
                 keepers: keepers.collect(),
             };
-            new.seen.has_successor = !candidates.is_empty();
-            new.seen.unfit = (permit.others() - candidates).filter(|_| new.seen.has_successor);
+            new.seen.set_fit(candidates, permit.others());
             (new.permit, new.is_current, new.seen.holder_answers) =
                 (Some(permit), true, self.seen.holder_answers);
             new.set_timer(self.timer_ms, renumber(self.witnesses()));
@@ -373,6 +375,14 @@ impl Lease {
     pub fn claim(&mut self, side: Side, now_ms: u64) {
         self.wish = Wish::For(side);
         self.advance(now_ms);
+    }
+
+    /// The same, but the permit can be timed before any side follows its new holder.
+    pub fn claim_with_fallbacks(&mut self, side: Side, now_ms: u64) {
+        if let Some(permit) = self.permit().filter(|permit| permit.holder != side) {
+            self.fallbacks = self.fallbacks | permit.followers | permit.holder.into();
+        }
+        self.claim(side, now_ms);
     }
 
     /// Closes a side, whether it holds the permit or follows.
@@ -408,7 +418,8 @@ impl Lease {
     /// Notes that a side has become a copy of the holder.
     pub fn note_following(&mut self, side: Side, now_ms: u64) {
         if self.is_stale(side) {
-            self.issue(|permit| permit.followers = permit.followers.iter().chain([side]).collect());
+            self.issue(|permit| permit.followers = permit.followers | side.into());
+            self.fallbacks = self.fallbacks - side;
             self.advance(now_ms);
         }
     }
@@ -510,7 +521,7 @@ impl Lease {
         // Until the holder confirms this permit, it may follow any since its last confirmation.
         if permit.grant != Grant::Revoked {
             let is_same = |side: Side| permit.grant == old.grant && permit.keepers[side] == old.keepers[side];
-            witnesses = (witnesses & permit.candidates & permit.followers)
+            witnesses = (witnesses & permit.candidates & (permit.followers | self.fallbacks))
                 .filter(|side| is_same(side) && is_same(permit.holder));
         }
         self.set_timer(self.timer_ms, witnesses);
@@ -548,7 +559,7 @@ impl Lease {
             self.fill_vacancy(side);
             self.follow_side(side, now_ms);
         }
-        self.hand_over();
+        self.hand_over(lasts_ms);
         self.follow_terms(lasts_ms);
     }
 
@@ -588,23 +599,31 @@ impl Lease {
         }
     }
 
-    fn hand_over(&mut self) {
+    fn hand_over(&mut self, lasts_ms: u64) {
         if let Wish::For(side) = self.wish
             && let Some(permit) = self.permit().filter(|permit| permit.grant == Grant::Revoked)
-            // The new permit is untimed, so waiting could not end it again.
+            // Waiting could not end a permit that its holder has not confirmed.
             && (permit.holder != side || self.keeper(side).is_some())
             && self.rival(side).is_none_or(|rival| self.sides[rival].has_ended)
         {
             // The copies of another holder are closed until they follow this one.
             let former = permit.followers.filter(|_| permit.holder != side);
+            let is_move = permit.holder != side;
+            self.fallbacks = (self.fallbacks - side) - (permit.followers - former);
+            let is_reached = |other: Side| {
+                self.keeper(side).is_some_and(|status| !status.missed.contains(&self.regions[other]))
+            };
+            let candidates =
+                self.fallbacks.filter(|other| is_move && self.has_confirmed(other) && is_reached(other));
             self.issue(|permit| {
-                (permit.holder, permit.grant, permit.followers) =
-                    (side, Grant::Untimed, permit.followers - former);
+                (permit.holder, permit.followers) = (side, permit.followers - former);
+                (permit.grant, permit.candidates) = (Grant::of(candidates, lasts_ms), candidates);
             });
             former.iter().for_each(|side| self.sides[side].has_ended = false);
             self.sides[side] =
                 SideState { is_enrolled: self.sides[side].is_enrolled, ..SideState::default() };
-            (self.seen.holder_answers, self.seen.has_successor, self.seen.unfit) = (None, false, Sides::NONE);
+            self.seen.holder_answers = None;
+            self.seen.set_fit(candidates, self.sides() - side);
         }
     }
 
@@ -612,11 +631,12 @@ impl Lease {
     fn follow_terms(&mut self, lasts_ms: u64) {
         let granted = self.permit().filter(|permit| permit.grants(permit.holder));
         let Some(permit) = granted.filter(|permit| self.keeper(permit.holder).is_some()) else { return };
-        let candidates = (permit.followers - self.seen.unfit).filter(|_| self.seen.has_successor);
+        let candidates =
+            ((permit.followers | self.fallbacks) - self.seen.unfit).filter(|_| self.seen.has_successor);
         let keeper =
             |side: Side| self.keeper(side).map_or(&permit.keepers[side], |status| &status.keeper).clone();
         let wanted = Permit {
-            grant: if candidates.is_empty() { Grant::Untimed } else { Grant::Timed(lasts_ms) },
+            grant: Grant::of(candidates, lasts_ms),
             candidates,
             keepers: self.sides().iter().map(keeper).collect(),
             ..*permit

@@ -60,6 +60,12 @@ pub enum Grant {
     Released,
 }
 
+impl Grant {
+    pub(crate) fn of(candidates: Sides, lasts_ms: u64) -> Grant {
+        if candidates.is_empty() { Grant::Untimed } else { Grant::Timed(lasts_ms) }
+    }
+}
+
 /// The only answer of the protocol. Giving it to its holder renews it.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(from = "StoredPermit", into = "StoredPermit")]

@@ -1,6 +1,6 @@
 //! Sets of sides, and lists with one value for each side.
 
-use std::ops::{BitAnd, Deref, DerefMut, Sub};
+use std::ops::{BitAnd, BitOr, Deref, DerefMut, Sub};
 
 use baton_plan::stored::Since;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -55,6 +55,14 @@ impl BitAnd for Sides {
 
     fn bitand(self, other: Sides) -> Sides {
         Sides(self.0 & other.0)
+    }
+}
+
+impl BitOr for Sides {
+    type Output = Sides;
+
+    fn bitor(self, other: Sides) -> Sides {
+        Sides(self.0 | other.0)
     }
 }
 

@@ -158,6 +158,7 @@ struct Search {
     start: World,
     /// Also the state of the deposed leader.
     backup: Shared<Lease>,
+    claim: fn(&mut Lease, Side, u64),
 }
 
 impl Host {
@@ -194,7 +195,11 @@ impl Search {
             (lease.into(), Leader::new(START_MS).into(), hosts.map(Shared::from).collect());
         let mut world =
             World { now_ms: START_MS, lease, leader, hosts, late: None, claimed: None, left: budget };
-        let sound = Search { broken: None, start: world.clone(), backup: world.lease.clone() };
+        let claim = match start {
+            Start::Pair | Start::Three => Lease::claim_with_fallbacks,
+            Start::Untimed | Start::Joining => Lease::claim,
+        };
+        let sound = Search { broken: None, start: world.clone(), backup: world.lease.clone(), claim };
         let settle = |world: &mut World, rounds: usize| {
             for _ in 0..rounds {
                 (0..regions.len()).for_each(|side| sound.renew(world, side, Source::Leader));
@@ -217,7 +222,7 @@ impl Search {
             Start::Three => &[1, 2],
         };
         assert_eq!(Vec::from_iter(world.lease.witnesses().iter()), witnesses);
-        Search { broken, start: world, backup }
+        Search { broken, start: world, backup, claim }
     }
 
     fn breaks(&self, rule: Broken) -> bool {
@@ -558,7 +563,7 @@ impl Model for Search {
             Event::Claim(side) => {
                 (world.left.claims, world.claimed) = (world.left.claims.checked_sub(1)?, Some(side));
                 let place = world.place(side)?;
-                world.lease.claim(place, 0);
+                (self.claim)(&mut world.lease, place, 0);
                 if self.breaks(Broken::HandoverDoesNotWait) {
                     let rival = world.lease.rival(place)?;
                     world.lease.note_power_off(rival, 0);
