@@ -7,6 +7,7 @@
 //! | `status` | the answer of the verb `status` |
 //! | `progress` | how far a long verb has come |
 //! | `history` | the positions of the writer, and what a copy would lose |
+//! | `fallback` | what a side would lose that has not followed the new writer yet |
 //! | `rescue` | the transfers of the writer's log to a copy |
 //! | `restart` | how far the restart of all sides has come |
 //! | `state` | the record of one service |
@@ -19,6 +20,7 @@
 
 mod answers;
 mod changes;
+mod fallback;
 mod history;
 mod next;
 mod orders;
@@ -32,6 +34,7 @@ mod status;
 mod topology;
 
 pub(crate) use answers::Surroundings;
+pub(crate) use fallback::Fallback;
 pub(crate) use history::UNFLUSHED_MS;
 pub use next::Next;
 pub use orders::{Health, Order, Question, Report, Wish};

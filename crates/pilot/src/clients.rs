@@ -73,10 +73,13 @@ pub fn client_news(
     let (clients, judged) = (state.service(name)?.1.clients(), Judged::of(state, name, now)?);
     let is_informed = is_complete || now.time_ms >= term_began_ms + REPORT_DELAY_MS;
     if clients.open_outage().is_none() {
+        // A move goes on during a pause, and its loss needs a receipt.
+        let health =
+            if state.managed_move(name).is_some() { judged.health_for_clients() } else { judged.health() };
         if let Some(gap) = unseen_gap(clients, samples).filter(|_| is_informed) {
             let cause = "its canary failed while the coordinators could record nothing".to_owned();
             return Some(ClientNews::Began { last_wall_ms: Some(gap.from.wall_ms), cause });
-        } else if judged.health() == Health::Down {
+        } else if health == Health::Down {
             let successes = samples.iter().filter_map(|sample| last_success_wall_ms(&sample.trace));
             let last_wall_ms = successes.max().or_else(|| recorded_failure_wall_ms(clients, now));
             return Some(ClientNews::Began { last_wall_ms, cause: judged.cause() });

@@ -30,7 +30,7 @@ pub(crate) enum Rule {
 }
 
 /// The table.
-pub const ROWS: [Row; 20] = [
+pub const ROWS: [Row; 21] = [
     Row { name: "find the first writer", rule: Rule::Service(writer::find_writer) },
     Row { name: "keep a writer that is back", rule: Rule::Service(writer::keep_writer) },
     Row { name: "choose a better successor", rule: Rule::Service(writer::change_successor) },
@@ -48,6 +48,7 @@ pub const ROWS: [Row; 20] = [
     Row { name: "continue a restart", rule: Rule::Service(crate::restart::row) },
     Row { name: "close a second primary", rule: Rule::Side(sides::close_primary) },
     Row { name: "stop a second primary", rule: Rule::Side(sides::stop_primary) },
+    Row { name: "prepare a fallback", rule: Rule::Side(sides::prepare_fallback) },
     Row { name: "start a copy", rule: Rule::Side(sides::start_copy) },
     Row { name: "let a side follow", rule: Rule::Side(sides::follow) },
     Row { name: "open a copy", rule: Rule::Side(sides::open_copy) },
@@ -124,10 +125,13 @@ pub(crate) fn standstill<'a>(facts: &Facts<'a>) -> Why<'a> {
         Why::NothingToDo
     } else if facts.ports(writer) == Ports::Serving && !service.has_agent(writer) {
         Why::AgentAway
-    } else if service.record.is_promoting() && facts.answers(writer) && facts.own_outage_ms() < MAX_SILENCE_MS
+    } else if service.record.is_promoting()
+        && facts.answers(writer)
+        && facts.own_outage_ms() < MAX_SILENCE_MS
+        && !facts.has_just_failed(Job::Start, writer)
     {
         Why::PromotionUnsettled
-    } else if facts.commits() == Some(Commits::Blocked) {
+    } else if facts.commits() == Some(Commits::Blocked) && !facts.has_lost_data() {
         Why::CommitsBlocked
     } else if facts.is_running(writer)
         && service.is_whole(writer)

@@ -105,7 +105,9 @@ impl<'a> Facts<'a> {
     /// A person can accept the loss of a side that is stopped, because the move starts it.
     pub(crate) fn obstacle_for_person(&self, region: &str) -> Obstacle {
         match self.service.obstacle(region) {
-            Some(Obstacle::NotRunning) if self.side(region).relation != Relation::Copy => {
+            Some(Obstacle::NotRunning)
+                if self.side(region).relation != Relation::Copy && !self.service.needs_fallback(region) =>
+            {
                 Obstacle::Loss(None)
             }
             obstacle => obstacle.unwrap_or(Obstacle::Loss(self.service.loss_ms(region))),

@@ -52,6 +52,8 @@ pub(crate) enum Why<'a> {
     CopiesChanged,
     Restarting,
     SecondPrimary,
+    /// The new writer is lost, and this side has the data from before its promotion.
+    Fallback,
     /// The writer's permit depends on this copy, so it cannot be closed for a start yet.
     Witness,
     /// This run may hang, and is no longer needed.

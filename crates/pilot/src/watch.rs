@@ -38,7 +38,8 @@ fn is_hurried(facts: &Facts<'_>) -> bool {
     if facts.moving().is_some() {
         return true;
     }
-    let is_settled = facts.is_sound() && service.lease.is_none_or(|lease| lease.timer_ms().is_some());
+    let is_settled = facts.is_sound()
+        && (service.lease.is_none() || facts.others().any(|region| service.is_witness(region)));
     // A verb that keeps failing must not keep the hosts busy.
     let is_repeating =
         record.ended.back().is_some_and(|last| facts.streak(last.task.job, &last.task.side).len() > 2);
@@ -63,14 +64,21 @@ pub fn can_take_over(state: &State, name: &str, region: &str, now: Stamp) -> Opt
     // One late answer is no reason to change the permit. The loss grows meanwhile.
     let is_standby =
         side.failure.is_none() && side.status.as_ref().is_some_and(|status| status.role == Role::Standby);
+    let is_close = || {
+        service.is_awaited(region)
+            || service.loss_ms(region).is_some_and(|ms| Some(ms) <= service.file.rpo_ms)
+    };
+    let is_copy = side.relation == Relation::Copy && is_standby && is_close();
+    // The permit moves before the promotion begins, so the old writer is the first fallback.
+    let is_fallback = || {
+        !service.is_open(region)
+            && (service.writer() == Some(region) || service.fallback_loss_ms(region).is_some())
+    };
     Some(
         service.record.pause.is_none()
             && !state.access.hosts.is_forming
             && service.has_agent(region)
             && service.may_take_over(region)
-            && side.relation == Relation::Copy
-            && is_standby
-            && (service.is_awaited(region)
-                || service.loss_ms(region).is_some_and(|ms| Some(ms) <= service.file.rpo_ms)),
+            && (is_copy || is_fallback()),
     )
 }

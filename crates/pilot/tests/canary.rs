@@ -35,11 +35,12 @@ impl World {
 
     pub(crate) fn send_canaries(&mut self) {
         let wanted = self.state.service("shop").expect("a service").1.canary_sides();
-        let Some(side) = self.sides().find(|side| wanted.contains(&REGIONS[*side])) else { return };
+        let side = self.sides().find(|side| wanted.contains(&REGIONS[*side]));
         let present = Vec::from_iter(
             (0..SENDERS.len()).filter(|sender| self.senders[*sender].away_until_ms <= self.now_ms),
         );
-        let samples = Vec::from_iter(present.into_iter().map(|sender| self.send_canary(sender, side)));
+        let samples =
+            Vec::from_iter(present.into_iter().filter_map(|sender| Some(self.send_canary(sender, side?))));
         let news =
             baton_pilot::client_news(&self.state, "shop", (&samples, true), self.term_began_ms, self.now());
         if let Some(news) = news.filter(|_| self.has_quorum) {

@@ -230,6 +230,10 @@ impl World {
                 };
             }
             PromoteByHand(side) if self.hosts[side].server.role(now_ms) == Role::Standby => {
+                let record = self.state.managed("shop", self.now()).expect("a service").record;
+                if record.is_promoting() && record.writer.as_deref() == Some(REGIONS[side]) {
+                    self.judge_announcement(side);
+                }
                 let server = &mut self.hosts[side].server;
                 (server.is_primary, server.is_stray, server.source, server.lineage) =
                     (true, true, None, Some(now_ms + 1));

@@ -18,7 +18,8 @@ const RECOVERY_MS: u64 = 150_000;
 const ANSWER_MS: u64 = 70_000;
 /// Baton needs this time to hear of a writer that is back, and to keep a promotion from acting.
 const RETURN_MS: u64 = 5 * TICK_MS;
-const MAX_ANSWERS: usize = 3;
+/// A restore can need a file and the name of the primary. Each other side can need one more answer.
+const MAX_ANSWERS: usize = 2;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Harm {
@@ -74,6 +75,7 @@ pub(crate) struct Ledger {
     /// A person has allowed a side to discard commits.
     pub(crate) has_consent: bool,
     has_started_by_hand: bool,
+    has_promoted: bool,
     pub(crate) harm: Option<Harm>,
 }
 
@@ -123,6 +125,12 @@ impl World {
     pub(crate) fn judge_commit(&mut self, commit: Commit) {
         let side = commit.side;
         if commit.is_stray {
+            // A person has made its data count, and no `promote` was needed.
+            if self.ledger.has_accepted_loss
+                && self.state.managed("shop", self.now()).and_then(|one| one.writer()) == Some(REGIONS[side])
+            {
+                self.ledger.owed.clone_from(&self.hosts[side].server.log);
+            }
             let is_late = match self.story[..] {
                 [(at_ms, _)] | [(_, Fault::Pause), (at_ms, Fault::PromoteByHand(_))] => {
                     commit.at_ms > at_ms + STRAY_MS
@@ -156,7 +164,9 @@ impl World {
                 if let [(_, Fault::Cut(0)), (back_ms, Fault::Repair(0))] = self.story[..] {
                     self.require(self.now_ms < back_ms + RETURN_MS, Harm::NeedlessLoss);
                 }
-                if let [(_, Fault::Misconfigure(unfit)), (_, second)] = self.story[..] {
+                if let [(_, Fault::Misconfigure(unfit)), (_, second)] = self.story[..]
+                    && !self.hosts[unfit].finding.is_empty()
+                {
                     let has_choice = matches!(second, Fault::Move(_))
                         || second == Fault::PowerOff(0) && self.setting == Setting::Three;
                     self.require(side != unfit || !has_choice, Harm::LesserSuccessor);
@@ -211,6 +221,7 @@ impl World {
         let record = self.state.managed("shop", self.now()).expect("a service").record;
         let tasks = record.tasks.values().chain(record.ended.iter().rev().map(|ended| &ended.task));
         let announced = tasks.filter(|task| task.side == REGIONS[side]).find_map(|task| task.loss_ms);
+        self.ledger.has_promoted = true;
         let announced_ms = announced.map_or(0, |ms| ms.unwrap_or(u64::MAX));
         self.ledger.announced_ms = self.ledger.announced_ms.saturating_add(announced_ms);
         let is_true = self.ledger.lacking_ms(&self.hosts[side].server.log) <= self.ledger.announced_ms;
@@ -246,8 +257,15 @@ impl World {
     }
 
     /// Judges a side that has just become a copy. `is_stray`: its source is.
-    pub(crate) fn judge_discard(&mut self, side: usize, had_late_commits: bool, is_stray: bool) {
-        let is_lost = self.ledger.is_beyond_objective(&self.hosts[side].server.log, self.rpo_ms());
+    pub(crate) fn judge_discard(
+        &mut self,
+        side: usize,
+        earlier: &[Commit],
+        had_late_commits: bool,
+        is_stray: bool,
+    ) {
+        let lacking_ms = self.ledger.lacking_ms(&self.hosts[side].server.log);
+        let is_lost = lacking_ms > self.rpo_ms() && lacking_ms > self.ledger.lacking_ms(earlier);
         self.require(
             !had_late_commits && (!is_lost || is_stray) || self.ledger.has_consent,
             Harm::UnannouncedDiscard,
@@ -282,6 +300,16 @@ impl World {
             self.require(self.sides().any(|side| self.commits(side)), Harm::Outage);
             self.require(self.ledger.lost_ms == 0, Harm::NeedlessLoss);
         }
+        // A holder that dies before it confirms its permit may be open without a timer.
+        if let [
+            (_, Fault::Move(1)),
+            (_, Fault::PowerOff(1) | Fault::Cut(1) | Fault::KillKeeper(1) | Fault::Break(1)),
+        ] = self.story[..]
+            && self.ledger.has_promoted
+            && self.setting.demotes_at_stop()
+        {
+            self.require(self.sides().any(|side| self.commits(side)), Harm::Outage);
+        }
         match self.only_fault() {
             // Only a client could tell that a server hangs.
             Some((_, Fault::Hang(0))) if self.setting != Setting::WithCanary => {}
@@ -298,7 +326,7 @@ impl World {
     pub(crate) fn judge_progress(&mut self) {
         self.end_faults();
         let mut last = String::new();
-        for _ in 0..=MAX_ANSWERS {
+        for _ in 0..=MAX_ANSWERS + self.others(0).count() {
             let mut asked_ms = 0;
             for _ in 0..RECOVERY_MS / TICK_MS {
                 self.tick();
@@ -404,6 +432,11 @@ impl Setting {
         } else {
             2
         }
+    }
+
+    /// A primary that Baton has stopped comes up as a standby, as with the drivers.
+    pub(crate) fn demotes_at_stop(self) -> bool {
+        matches!(self, Setting::WithCanary | Setting::Three | Setting::Guarded)
     }
 
     pub(crate) fn has_canary(self) -> bool {

@@ -166,3 +166,25 @@ fn a_copy_may_take_any_time_while_it_gets_on() {
         [(false, true), (false, true), (true, true), (false, false)]
     );
 }
+
+#[test]
+fn a_lost_primary_with_the_lineage_of_its_fallback_keeps_nothing() {
+    for (has_same_lineage, discard) in [(false, "announced"), (true, "all")] {
+        let mut world = World::new(Setting::WithCanary, &ROWS);
+        world.strike(Move(1));
+        assert!((0..100).any(|_| {
+            world.tick();
+            world.commits(1)
+        }));
+        world.strike(PowerOff(1));
+        world.wait(20_000);
+        assert!(world.commits(0));
+        if has_same_lineage {
+            world.hosts[1].server.lineage = world.hosts[0].server.lineage;
+        }
+        world.diary = Some(String::new());
+        world.judge_progress();
+        assert_eq!(world.ledger.harm, None);
+        assert!(world.diary.unwrap().contains(&format!("west has discarded: {discard}")));
+    }
+}

@@ -198,23 +198,37 @@ fn three_synchronous_sides_keep_all_laws() {
 
 #[test]
 fn long_random_stories_keep_all_laws() {
-    for setting in Setting::ALL {
-        let faults = Vec::from_iter(Fault::all(setting));
-        let (start, mut search) = (World::new(setting, &ROWS), Search::default());
-        for seed in 0..scaled(30, 10_000) {
-            let (mut world, mut chance) = (start.clone(), fastrand::Rng::with_seed(seed));
-            while world.story.len() < 6 && world.ledger.harm.is_none() {
-                let mut next = world.clone();
-                if next.strike(faults[chance.usize(..faults.len())]) {
-                    world = next;
-                    world.wait(chance.u64(0..[4, 20, 100][seed as usize % 3]) * TICK_MS);
-                }
-            }
-            let end_ms = world.now_ms;
-            world.judge_progress();
-            search.note(&world, end_ms);
+    // A failure in one setting must not hide those in the others.
+    std::thread::scope(|scope| {
+        for setting in Setting::ALL {
+            scope.spawn(move || play_random_stories(setting));
         }
-        require_all_laws(setting, &search.found);
+    });
+}
+
+fn play_random_stories(setting: Setting) {
+    let faults = Vec::from_iter(Fault::all(setting));
+    let (start, mut search) = (World::new(setting, &ROWS), Search::default());
+    for seed in 0..scaled(30, 10_000) {
+        let (mut world, mut chance) = (start.clone(), fastrand::Rng::with_seed(seed));
+        while world.story.len() < 6 && world.ledger.harm.is_none() {
+            let mut next = world.clone();
+            if next.strike(faults[chance.usize(..faults.len())]) {
+                world = next;
+                world.wait(chance.u64(0..[4, 20, 100][seed as usize % 3]) * TICK_MS);
+            }
+        }
+        let end_ms = world.now_ms;
+        world.judge_progress();
+        search.note(&world, end_ms);
+    }
+    require_all_laws(setting, &search.found);
+}
+
+#[test]
+fn rare_stories_keep_all_laws() {
+    for (rule, story) in &Counterexamples::open("rare").stories {
+        assert_eq!(replay(&ROWS, story), None, "{rule}");
     }
 }
 
@@ -223,11 +237,24 @@ fn a_database_that_is_in_trouble_already_keeps_all_laws() {
     troubled(&ROWS).into_iter().for_each(|world| search_from(world, None));
 }
 
+#[test]
+fn a_new_primary_is_replaced_even_before_it_has_a_copy() {
+    for setting in [Setting::Guarded, Setting::Three] {
+        let mut world = World::new(setting, &ROWS);
+        world.strike(Fault::Move(1));
+        search_from(
+            world,
+            Some(vec![Fault::PowerOff(1), Fault::Cut(1), Fault::KillKeeper(1), Fault::Break(1)]),
+        );
+    }
+}
+
 /// Some rows are needed only after these first faults.
-fn troubled(rows: &'static [Row]) -> [World; 3] {
+fn troubled(rows: &'static [Row]) -> [World; 4] {
     [
         (Setting::Database, Fault::Pause),
         (Setting::Database, Fault::Cut(0)),
+        (Setting::WithCanary, Fault::Move(1)),
         (Setting::Three, Fault::StickPromotion(1)),
     ]
     .map(|(setting, fault)| {

@@ -377,6 +377,10 @@ impl World {
         if let Some(permit) = lease.and_then(|lease| self.leader.answer(lease, report, now_ms)) {
             self.hosts[side].keeper.obey(permit, timer_ms, now_ms);
         }
+        // A keeper asks again at once if its permit needs another timer.
+        if self.hosts[side].keeper.core.timer_ms().is_some_and(|ms| Some(ms) != timer_ms) {
+            self.renew(side);
+        }
     }
 
     fn lead(&mut self) {
@@ -513,7 +517,10 @@ impl World {
             {
                 server.is_primary = false
             }
-            "stop" => server.stop(),
+            "stop" => {
+                server.stop();
+                server.is_primary &= !self.setting.demotes_at_stop();
+            }
             _ if server.hangs || server.is_broken && !server.runs => return Err(1),
             "start" if server.lineage.is_some() => server.start(self.setting),
             "prepare" if server.runs => {}
@@ -542,6 +549,7 @@ impl World {
                 if has_late_commits && !discards_all {
                     return Err(HAS_OWN_COMMITS);
                 }
+                let earlier = std::mem::take(&mut server.log);
                 *server = Server {
                     runs: true,
                     source: primary,
@@ -550,7 +558,8 @@ impl World {
                     log: source.log.clone(),
                     ..Server::default()
                 };
-                self.judge_discard(side, has_late_commits, source.is_stray);
+                self.note(|| format!("{} has discarded: {}", REGIONS[side], environment["BATON_DISCARD"]));
+                self.judge_discard(side, &earlier, has_late_commits, source.is_stray);
             }
             _ => return Err(1),
         }

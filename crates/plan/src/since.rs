@@ -313,6 +313,8 @@ changes! {
 
     /// A promotion that fails or stays open lowers no later loss, and a receipt covers all moves of its outage.
     WHOLE_LOSSES = 7 => keeps_whole_losses;
+    /// A side that has the data from before a promotion can replace a new primary that has no copy yet.
+    FALLBACKS = 7 => has_fallbacks;
     /// The writes of the canary check a claim of synchronous commit.
     CHECKED_CLAIMS = 7 => checks_claims;
     /// The time in which a primary serves no canary adds up across restarts.

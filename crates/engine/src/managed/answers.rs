@@ -56,9 +56,13 @@ impl SideState {
             self.committed_ms = now.time_ms;
         }
         let was_heard = self.failure.is_none() && asked.time_ms < self.answered_ms + MAX_GAP_MS;
+        // Files that have lost data cannot show that the server took no write between two answers.
+        let has_shrunk = rules.keeps_whole_losses()
+            && status.role == Role::Stopped
+            && old.is_some_and(|old| status.position < old.position);
         if status.role == Role::Primary {
             self.idle = None;
-        } else if self.idle.is_none() || !was_heard || status.position > newest {
+        } else if self.idle.is_none() || !was_heard || has_shrunk || status.position > newest {
             self.idle = Some(now);
         }
         if let Some(traffic) = &status.traffic {
@@ -104,7 +108,7 @@ impl ManagedState {
             {
                 self.pause = Some(pause);
             }
-            self.settle_promotion(region, &status, asked.time_ms);
+            self.settle_promotion(region, &status, asked, rules);
             // After a promotion without effect, this answer says nothing about the writer's history.
             if self.writer.as_deref() == Some(region) || !rules.keeps_whole_losses() {
                 if has_exact_end {
@@ -157,7 +161,7 @@ impl ManagedState {
     }
 
     /// `status` is the probe of a promotion. It begins a new lineage, or proves that the former writer still counts.
-    fn settle_promotion(&mut self, region: &str, status: &Status, asked_ms: u64) {
+    fn settle_promotion(&mut self, region: &str, status: &Status, asked: Stamp, rules: Rules) {
         let Some(promotion) = self.promotion.clone() else { return };
         if !promotion.lineage.as_ref().is_none_or(|lineage| status.is_related_to(lineage)) {
             return;
@@ -167,8 +171,18 @@ impl ManagedState {
         let has_data = status.position >= Some(self.history.kept_by(promotion.position.unwrap_or(0)));
         if has_data && (status.role == Role::Primary || status.lineage != promotion.lineage) {
             self.begin_lineage(region, promotion.is_accepted);
-        } else if is_unchanged && promotion.succeeded_ms.is_none_or(|ms| asked_ms > ms + PROMOTION_DELAY_MS) {
-            (self.writer, self.promotion) = (Some(promotion.former_writer), None);
+        } else if is_unchanged
+            && promotion.succeeded_ms.is_none_or(|ms| asked.time_ms > ms + PROMOTION_DELAY_MS)
+        {
+            self.promotion = None;
+            match self.sides.get_mut(region) {
+                // An older disk has no trace of a promotion either. The side stays the writer, and has lost data.
+                Some(side) if !has_data && rules.keeps_whole_losses() => side.idle = Some(asked),
+                _ => {
+                    let (writer, replaced) = promotion.replaced.map(|replaced| *replaced).unzip();
+                    (self.writer, self.promotion) = (writer.or(Some(promotion.former_writer)), replaced);
+                }
+            }
         }
     }
 
@@ -232,6 +246,10 @@ impl ManagedState {
             }
             (relation, _) => relation,
         };
+        // A fallback that runs as a primary would take writes before its promotion.
+        side.fallback.take_if(|_| {
+            status.role == Role::Primary || relation == Relation::Copy && side.relation != relation
+        });
         // A consent covers only the commits that a person could know of.
         side.may_discard &= relation == side.relation || relation == Relation::Former;
         side.relation = relation;

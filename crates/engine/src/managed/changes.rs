@@ -18,7 +18,7 @@ const MAX_JOURNALS: usize = 64;
 
 impl ManagedState {
     /// Follows a new file. Its verbs may differ, so all sides are asked again, and failed runs get another chance.
-    pub(crate) fn register(&mut self, file: &Managed, now_ms: u64) {
+    pub(crate) fn register(&mut self, file: &Managed, now_ms: u64, rules: Rules) {
         (self.unreleased, self.poolers) = Default::default();
         self.sides.retain(|region, _| file.side(region).is_some());
         self.change_restart(|restart| {
@@ -36,8 +36,14 @@ impl ManagedState {
         if file.examine.is_none() {
             self.sides.values_mut().for_each(|side| side.examination = Examination::default());
         }
-        self.ended.retain(|ended| ended.failure.is_none());
+        self.forget_failures(rules);
         self.history.forget_false_claim();
+    }
+
+    /// The receipt still needs the announcement of a promotion whose result is unknown.
+    fn forget_failures(&mut self, rules: Rules) {
+        let is_open = self.is_promoting() && rules.keeps_whole_losses();
+        self.ended.retain(|ended| ended.failure.is_none() || is_open && ended.task.loss_ms.is_some());
     }
 
     /// Forgets a side whose host has left. Nothing is known about the data of the next one.
@@ -103,8 +109,16 @@ impl ManagedState {
     pub(crate) fn begin_lineage(&mut self, region: &str, is_accepted: bool) {
         let history = History::of(self.sides.get(region).and_then(|side| side.status.as_ref()));
         // In the same lineage, only `follow` can tell whether another side is ahead.
-        let relation =
-            if history.lineage == self.history.lineage { Relation::Former } else { Relation::Stale };
+        let fork = self
+            .promotion
+            .as_ref()
+            .filter(|promotion| promotion.has_twin)
+            .and_then(|promotion| promotion.position);
+        let relation = if history.lineage == self.history.lineage || fork.is_some() {
+            Relation::Former
+        } else {
+            Relation::Stale
+        };
         for (other, side) in &mut self.sides {
             if other == region {
                 (side.relation, side.may_discard, side.fork) = (Relation::Stale, false, None);
@@ -112,7 +126,7 @@ impl ManagedState {
                 // Nobody can have accepted the loss of commits that no answer has shown.
                 side.may_discard |= is_accepted && side.relation != Relation::Unchecked;
                 if !matches!(side.relation, Relation::Diverged | Relation::Unchecked) {
-                    side.relation = relation;
+                    (side.relation, side.fork) = (relation, side.fork.or(fork));
                 }
             }
             side.is_whole = other == region;
@@ -167,15 +181,31 @@ impl ManagedState {
     }
 
     /// Makes a side the writer, because its promotion may act from now on.
-    pub(crate) fn begin_promotion(&mut self, region: &str, is_accepted: bool) {
+    pub(crate) fn begin_promotion(&mut self, region: &str, is_accepted: bool, rules: Rules) {
         let Some(side) = self.sides.get_mut(region) else { return };
         side.is_whole = false;
+        let has_twin = rules.has_fallbacks()
+            && match &self.promotion {
+                Some(earlier) if self.writer.as_deref() == Some(region) => earlier.has_twin,
+                Some(_) => true,
+                None => self.writer.as_deref() != Some(region) && side.relation != Relation::Copy,
+            };
         let (lineage, position) =
             side.status.clone().map(|status| (status.lineage, status.position)).unwrap_or_default();
         let writer = self.writer.replace(region.to_owned()).unwrap_or_else(|| region.to_owned());
+        let replaced = self.promotion.clone().filter(|_| rules.has_fallbacks()).and_then(|earlier| {
+            if writer == region { earlier.replaced } else { Some(Box::new((writer.clone(), earlier))) }
+        });
         let former_writer = self.promotion.take().map_or(writer, |earlier| earlier.former_writer);
-        self.promotion =
-            Some(Promotion { former_writer, lineage, position, succeeded_ms: None, is_accepted });
+        self.promotion = Some(Promotion {
+            former_writer,
+            lineage,
+            position,
+            succeeded_ms: None,
+            is_accepted,
+            has_twin,
+            replaced,
+        });
         self.history.note_awaited(None);
     }
 
@@ -256,7 +286,7 @@ impl ManagedState {
     pub(crate) fn set_pause(&mut self, pause: Option<Pause>, now_ms: u64, rules: Rules) {
         if pause.is_none() && self.pause.is_some() {
             self.sides.values_mut().for_each(|side| side.changed_ms = now_ms);
-            self.ended.retain(|ended| ended.failure.is_none());
+            self.forget_failures(rules);
             self.history.forget_false_claim();
             self.change_restart(|restart| restart.since_ms = now_ms);
             self.ended_pause = self.pause.take().filter(|_| rules.notices_other_database());

@@ -35,7 +35,7 @@ pub(crate) struct History {
     pub(crate) rescue: Rescue,
     /// The position of the stopped writer, while its files lack data that it had. A start may carry it past its old position at once.
     #[serde(with = "since_7")]
-    pub(super) cut: Option<u64>,
+    pub(crate) cut: Option<u64>,
 }
 
 /// By the writer's `status`, each commit after a position has waited for one of these copies.
@@ -74,7 +74,7 @@ struct Mark {
 }
 
 /// Cluster time misses the time in which all coordinators were down, so the wall clock counts if it says more.
-fn between(from: Stamp, to: Stamp) -> u64 {
+pub(super) fn between(from: Stamp, to: Stamp) -> u64 {
     match to.time_ms.saturating_sub(from.time_ms) {
         0 => 0,
         ms => ms.max(to.wall_ms.saturating_sub(from.wall_ms).try_into().unwrap_or(0)),

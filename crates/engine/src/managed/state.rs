@@ -6,10 +6,12 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use baton_plan::finding::Finding;
 use baton_plan::managed::{Job, Verb};
+use baton_plan::since::Rules;
 use baton_plan::stored::since_7;
 use serde::{Deserialize, Serialize};
 
 use crate::log::{AgentInstance, Stamp};
+use crate::managed::fallback::Fallback;
 use crate::managed::history::History;
 use crate::managed::orders::{Health, Question};
 use crate::managed::pooler::PoolerState;
@@ -112,6 +114,12 @@ pub(super) struct Promotion {
     pub(super) succeeded_ms: Option<u64>,
     /// The other sides may discard all commits that the new writer lacks.
     pub(super) is_accepted: bool,
+    /// Another side may have been promoted from the same data, and may have chosen the same lineage.
+    #[serde(with = "since_7")]
+    pub(super) has_twin: bool,
+    /// The open promotion that this one replaces, with its side. It counts again if this one has no effect.
+    #[serde(with = "since_7")]
+    pub(super) replaced: Option<Box<(String, Promotion)>>,
 }
 
 /// One side of a managed service.
@@ -142,7 +150,7 @@ pub struct SideState {
     pub may_discard: bool,
     /// It is the writer, and its last answer had all data that was ever seen.
     pub is_whole: bool,
-    /// The position at which it ran as a writer that had lost data. Later positions belong to another history.
+    /// Its later positions may belong to another history: it ran as a writer that had lost data, or two promotions began here.
     pub(crate) fork: Option<u64>,
     /// Since when no answer has shown a primary or a new position.
     pub(crate) idle: Option<Stamp>,
@@ -159,6 +167,9 @@ pub struct SideState {
     /// How far the attempt that changes its server has come, if it reports that.
     #[serde(with = "since_7")]
     pub progress: Option<Progress>,
+    /// Its data at the last promotion, until it is a copy again.
+    #[serde(with = "since_7")]
+    pub(super) fallback: Option<Fallback>,
 }
 
 /// The results of `examine` on one side.
@@ -363,6 +374,15 @@ impl ManagedState {
     pub fn has_lineage(&self, region: &str) -> bool {
         let own = self.sides.get(region).and_then(|side| side.status.as_ref()?.lineage.as_ref());
         own.is_some() && own == self.history.lineage.as_ref()
+    }
+
+    /// Whether `follow` must trust nothing that a side has beyond the writer's data, or in its place.
+    pub(crate) fn discards_all(&self, region: &str, rules: Rules) -> bool {
+        self.sides.get(region).is_some_and(|side| {
+            let is_twin =
+                side.relation == Relation::Former && side.fork.is_some() && self.has_lineage(region);
+            side.may_discard || is_twin && rules.has_fallbacks()
+        })
     }
 
     /// How far a copy was behind the writer at its last answer.

@@ -53,8 +53,8 @@ impl Transition<'_> {
             return;
         };
         if verb == Verb::Promote {
-            let is_accepted = self.announce_loss(&name, &task);
-            self.change_managed(&name, |record| record.begin_promotion(&region, is_accepted));
+            let (is_accepted, rules) = (self.announce_loss(&name, &task), self.rules);
+            self.change_managed(&name, |record| record.begin_promotion(&region, is_accepted, rules));
         }
         self.change_managed(&name, |record| record.begin_attempt(&region, token, verb));
     }
@@ -89,6 +89,7 @@ impl Transition<'_> {
             .as_ref()
             .filter(|_| loss_ms != Some(0))
             .and_then(|service| service.rescue_shortfall(task));
+        let fallbacks = service.as_ref().map(|service| service.fallbacks(task)).unwrap_or_default();
         let further =
             service.map(|service| service.further_losses(&task.from, &task.side)).unwrap_or_default();
         let mut loss = match loss_ms {
@@ -105,7 +106,10 @@ impl Transition<'_> {
             text: format!("{} loses {loss}", task.side),
         });
         let run = self.run.id.clone();
-        self.change_managed(name, |record| record.announce_loss(&run, loss_ms, further));
+        self.change_managed(name, |record| {
+            record.announce_loss(&run, loss_ms, further);
+            record.set_fallbacks(fallbacks);
+        });
         task.acceptance.is_some() || task.from == task.side && loss_ms != Some(0)
     }
 
@@ -126,6 +130,14 @@ impl Transition<'_> {
         if is_open {
             self.agents.hold(&attempt.instance, attempt.token, &self.run.id, index, self.at.index);
         }
+    }
+
+    /// Tells the agent to end an attempt that was given up.
+    pub(crate) fn stop_verb(&mut self, index: StepIndex) {
+        let Some(attempt) = self.attempt(index) else { return };
+        attempt.stopping = true;
+        let instance = AgentInstance::clone(&attempt.instance);
+        self.agents.touch(&instance, self.at.index);
     }
 
     /// Takes an attempt that was given up from its agent, which can no longer act on it.

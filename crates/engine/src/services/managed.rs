@@ -1,6 +1,7 @@
 //! A managed service together with its lease and its agents. The guard, requests of people and the pilot all ask here.
 
 mod evidence;
+mod fallback;
 mod fence;
 mod findings;
 mod loss;

@@ -34,7 +34,9 @@ impl Script {
             seen.keepers = keepers.collect();
             let holder = permit.and_then(|permit| seen.keepers[permit.holder].as_ref());
             seen.holder_answers = holder.map(|status| status.is_open && !words.contains(&"down"));
-            (seen.number, seen.has_successor) = (lease.number(), !words.contains(&"unfit"));
+            let is_gone = |side| lease.is_stale(side) && seen.keepers[side].is_none();
+            let is_alone = permit.is_some_and(|permit| permit.others().iter().all(is_gone));
+            (seen.number, seen.has_successor) = (lease.number(), !words.contains(&"unfit") && !is_alone);
             seen.promises = match *words.last().unwrap() {
                 "run-out" if permit.is_some_and(|permit| permit.grants(permit.holder)) => Promises::RunOut,
                 "over" if lease.timer_ms().is_some() => Promises::Over,

@@ -115,6 +115,10 @@ fn advise_move<'a>(facts: &Facts<'a>, side: &'a str) -> Advice<'a> {
     if let Some(need) = facts.missing_need() {
         return advice(format!("{text}. It needs {need}, which does not serve yet"), Next::Show(need));
     }
+    // A canceled move refuses a person's next one until it has ended.
+    if service.record.tasks.values().any(|task| task.job == Job::Move) {
+        return advice(text, show(facts));
+    }
     let next = if side == writer {
         Next::AcceptLoss(service.name, side)
     } else if facts.condition.is_open() {

@@ -64,7 +64,7 @@ pub(crate) fn cause(facts: &Facts<'_>) -> String {
         _ if facts.moving().is_some_and(|task| task.from == task.side) => {
             format!("{writer} runs as a standby")
         }
-        _ if facts.commits() == Some(Commits::Blocked) => {
+        _ if facts.commits() == Some(Commits::Blocked) && !facts.has_lost_data() => {
             format!("the commits in {writer} wait for a copy that is gone")
         }
         Ports::RunOut => format!("the lease of {writer} has run out"),

@@ -39,6 +39,19 @@ pub(super) fn stop_primary<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
     }
 }
 
+/// Its `follow` may wait forever for the lost writer.
+pub(super) fn prepare_fallback<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
+    if !facts.service.needs_fallback(region) {
+        return Pass;
+    }
+    let mut tasks = facts.service.record.tasks.iter();
+    match tasks.find(|(id, task)| task.job == Job::Follow && task.side == region && facts.state.goes_on(id)) {
+        Some((id, _)) => Verdict::act(Order::Cancel(id.clone()), Why::Obsolete(id)),
+        None if facts.is(region, Role::Stopped) => run(facts, Job::Start, region, Why::Fallback),
+        None => Pass,
+    }
+}
+
 /// It does not wait for a writer, because the copy may have to take over.
 pub(super) fn start_copy<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
     let (record, side) = (facts.service.record, facts.side(region));
@@ -70,7 +83,8 @@ pub(super) fn start_copy<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
 
 pub(super) fn follow<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
     let service = &facts.service;
-    if !facts.is_sound() {
+    // A run that hangs must not hide a side from the comparison with a writer that has lost data.
+    if !facts.is_sound() && !facts.has_lost_data() {
         return Pass;
     }
     let mut tasks = service.record.tasks.iter();
@@ -81,8 +95,13 @@ pub(super) fn follow<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
             Pass
         };
     }
+    if let Some((run, _)) = facts.state.abandoned_follow(service, region)
+        && may_hang(facts, region, run.started.stamp.time_ms)
+    {
+        return Verdict::act(Order::Cancel(run.id.clone()), Why::Obsolete(&run.id));
+    }
     let is_needed = facts.has_data() && !service.follows(region) && has_had_time_to_connect(facts, region);
-    if is_needed && may_change(facts, region) {
+    if is_needed && facts.is_sound() && may_change(facts, region) {
         run(facts, Job::Follow, region, Why::NotFollowing)
     } else {
         Pass
@@ -93,12 +112,17 @@ pub(super) fn follow<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
 fn is_obsolete(facts: &Facts<'_>, task: &Task) -> bool {
     let side = facts.side(&task.side);
     match task.job {
-        Job::Start | Job::Follow if side.is_stuck() => true,
-        Job::Start if task.from == task.side => true,
+        Job::Start if side.is_stuck() => true,
+        Job::Start if task.from == task.side => facts.is_sound(),
         Job::Start => side.progress.is_none() && facts.now_ms >= task.began_ms + RECOVERY_MS,
-        Job::Follow => task.began_ms < facts.side(facts.writer).restarted_ms,
+        Job::Follow => may_hang(facts, &task.side, task.began_ms),
         _ => false,
     }
+}
+
+/// Whether a `follow` that began at this time stands still, or has lost its source since.
+fn may_hang(facts: &Facts<'_>, region: &str, began_ms: u64) -> bool {
+    facts.side(region).is_stuck() || began_ms < facts.side(facts.writer).restarted_ms
 }
 
 /// Only time in which the writer was seen to serve counts. It may have died together with the copy's connection.

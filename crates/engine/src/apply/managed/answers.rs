@@ -94,6 +94,7 @@ impl State {
             return None;
         }
         let last = record.ended.iter().rfind(|ended| ended.task.loss_ms.is_some())?;
-        Some((last.run.clone(), last.task.loss_ms?)).filter(|_| last.task.from != region)
+        Some((last.run.clone(), last.task.loss_ms?))
+            .filter(|(_, loss_ms)| last.task.from != region || *loss_ms != Some(0))
     }
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use baton_lease::Lease;
 use baton_plan::automation::{Kind, NotificationEvent};
 use baton_plan::managed::{COMMITS, COPIES, DISCARD, FROM, Job, RUNNER, SHARE, TO, Verb};
+use baton_plan::plan::StepIndex;
 use baton_plan::service::ServiceDefault;
 
 use crate::apply::start::Start;
@@ -50,6 +51,18 @@ impl State {
         tasks
             .find(|(id, task)| task.job == Job::Move && self.goes_on(id))
             .map(|(id, task)| (id.as_str(), task))
+    }
+
+    /// The run of a `follow` that has outlasted the silence of its agent, and its step. The run has ended, and nobody has stopped the attempt.
+    pub fn abandoned_follow(&self, service: &ManagedService<'_>, region: &str) -> Option<(&Run, StepIndex)> {
+        let (token, _) =
+            service.record.sides.get(region)?.attempts.iter().find(|(_, verb)| **verb == Verb::Follow)?;
+        let (id, index) = service.agent(region)?.open.get(token)?;
+        let run = self
+            .runs
+            .get(id)
+            .filter(|_| self.rules().records_progress() && !service.record.tasks.contains_key(id))?;
+        (!run.steps[*index].attempt()?.stopping).then_some((&**run, *index))
     }
 
     /// The planned move of a service, from the moment at which it is about to stop the primary.
@@ -105,6 +118,16 @@ impl State {
                     "its primary has changed or restarted"
                 };
                 self.cancel_unasked(at, run, false, reason);
+            }
+            Order::Cancel(id)
+                if let Some((_, index)) = service
+                    .record
+                    .sides
+                    .keys()
+                    .filter_map(|region| self.abandoned_follow(&service, region))
+                    .find(|(run, _)| run.id == *id) =>
+            {
+                self.transition_and_wake(at, id, |transition| transition.stop_verb(index));
             }
             Order::Adopt(region) if may_adopt(&service, region) => {
                 self.services.change_managed(at, name, Some("its status"), |record| {
@@ -192,17 +215,14 @@ impl State {
         salt: &str,
     ) -> Result<String, Rejection> {
         let record = self.service(name).and_then(|(_, record)| record.managed());
-        let side = record.and_then(|record| record.sides.get(&task.side));
+        let discards_all = record.is_some_and(|record| record.discards_all(&task.side, self.rules()));
         let mut params = BTreeMap::from([(FROM, task.from.as_str()), (TO, task.side.as_str())]);
         let copies = task.copies.join(",");
         let share = task.share.as_ref().map(|share| (share.percent.to_string(), share.agent.as_str()));
         params
             .extend(share.iter().flat_map(|(percent, agent)| [(SHARE, percent.as_str()), (RUNNER, *agent)]));
         match task.job {
-            Job::Follow => params.extend([(
-                DISCARD,
-                if side.is_some_and(|side| side.may_discard) { "all" } else { "announced" },
-            )]),
+            Job::Follow => params.extend([(DISCARD, if discards_all { "all" } else { "announced" })]),
             Job::Synchronize => {
                 let commits = if copies.is_empty() { Commits::Alone } else { Commits::Synchronous };
                 params.extend([(COMMITS, commits.word()), (COPIES, &copies)]);

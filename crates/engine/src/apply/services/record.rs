@@ -48,7 +48,7 @@ impl State {
             self.replace_generated_plans(at, request, name, Some((service, source)));
             self.services.register(service);
             self.register_canary(at, service);
-            self.services.register_managed(at, service, is_new);
+            self.services.register_managed(at, service, is_new, self.rules());
             self.services.register_lease(at, service, self.tokens, self.rules());
         }
         Ok(())

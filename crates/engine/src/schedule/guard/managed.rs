@@ -338,14 +338,20 @@ impl Judge<'_> {
         {
             return Err(self.wait(FINAL_POSITION_MS, format!("{other} may have more data")));
         }
+        let may_fall_back = service.rules.has_fallbacks() && service.file.rpo_ms > Some(0);
         // A keeper that has just died still counts as heard. Only a person could take the permit back from it.
         let confirms = |lease: &Lease, own| match lease.permit() {
             None => lease.ending(own),
             Some(_) if lease.has_confirmed(own) => Progress::Done,
+            // A further candidate is no reason to hold up the promotion.
+            Some(_) if may_fall_back && from != side && lease.handover(own) == Progress::Done => {
+                Progress::Done
+            }
             Some(_) => Progress::Pending,
         };
         self.await_lease(side, |_, _, _| (), confirms)?;
-        self.await_lease(side, Lease::claim, Lease::handover)?;
+        let claim = if may_fall_back { Lease::claim_with_fallbacks } else { Lease::claim };
+        self.await_lease(side, claim, Lease::handover)?;
         require(self.role(side)? == Role::Standby, || {
             Verdict::Done(format!("{side} is a primary already").into())
         })

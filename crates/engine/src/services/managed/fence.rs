@@ -43,9 +43,10 @@ impl<'a> ManagedService<'a> {
         self.has_agent(region) && !self.has_keeper(region)
     }
 
-    /// Whether the keeper of a side could end the writer's permit by waiting.
+    /// Whether a side is an open copy whose keeper could end the writer's permit by waiting.
     pub fn is_witness(&self, region: &str) -> bool {
-        self.lease_of(region).is_some_and(|(lease, side)| lease.witnesses().contains(side))
+        let is_fallback = self.rules.has_fallbacks() && !self.is_open(region);
+        !is_fallback && self.lease_of(region).is_some_and(|(lease, side)| lease.witnesses().contains(side))
     }
 
     /// A side that must be closed before this one serves, and cannot be: the writer, or the goal of an earlier move.

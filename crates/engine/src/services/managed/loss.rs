@@ -20,6 +20,9 @@ impl<'a> ManagedService<'a> {
         if writer != region && self.incompleteness(writer, region).is_some() {
             return None;
         }
+        if self.needs_fallback(region) {
+            return self.fallback_loss_ms(region).filter(|_| self.record.has_kept_data(region));
+        }
         if writer != region && self.has_all_commits(region, is_lost) {
             return Some(0);
         }
@@ -122,7 +125,11 @@ impl<'a> ManagedService<'a> {
         (
             is_last_resort,
             self.loss_ms(region).unwrap_or(u64::MAX),
-            Reverse(self.record.intact_position(region)),
+            Reverse(if self.needs_fallback(region) {
+                self.record.sides[region].position()
+            } else {
+                self.record.intact_position(region)
+            }),
             place,
         )
     }

@@ -3,6 +3,7 @@
 use baton_plan::finding::Finding;
 use baton_plan::managed::Job;
 use baton_plan::service::Service;
+use baton_plan::since::Rules;
 
 use crate::log::Moment;
 use crate::managed::{ManagedState, Relation, Task, Topology};
@@ -54,7 +55,7 @@ impl Services {
     }
 
     /// Follows the file of a service. One that becomes managed keeps its active side.
-    pub(crate) fn register_managed(&mut self, at: Moment, service: &Service, is_new: bool) {
+    pub(crate) fn register_managed(&mut self, at: Moment, service: &Service, is_new: bool, rules: Rules) {
         let name = &service.about.name;
         let Some(record) = self.get_mut(name) else { return };
         let Some(file) = service.managed.as_deref() else { return record.managed = None };
@@ -72,7 +73,7 @@ impl Services {
         });
         let diverged = Vec::from_iter(diverged);
         self.change_managed(at, name, None, |managed| {
-            managed.register(file, at.stamp.time_ms);
+            managed.register(file, at.stamp.time_ms, rules);
             if let Some(writer) = &writer {
                 managed.set_writer(writer);
             }
