@@ -97,14 +97,37 @@ fn of_main_file(launcher: &Launcher<'_>, used: &str) -> Option<Finding> {
 /// Neither holds up a failover, but a backup cannot be restored past a gap.
 fn of_archive(side: &Side, session: &Session, own: &Server) -> Result<Vec<Finding>> {
     let failing: Vec<String> = session.get("ARRAY(SELECT last_failed_wal FROM pg_stat_archiver WHERE last_failed_time > greatest(last_archived_time, now() - interval '90s') AND NOT pg_is_in_recovery())")?;
-    let stuck = about(FindingKind::Note, "archiver", failing, |file| {
-        format!("the server cannot archive {file}, so its log grows; its own log file has the cause")
-    });
+    let stuck = failing.first().and_then(|file| of_failing_file(side, file));
     let gap = find_unarchived(side).filter(|_| own.settings.get("archive_mode") == "on").map(|folder| {
         let text = format!("the archive lacks the log in {}; archive that or make a new backup, and then remove the directory", folder.display());
         Finding::new(FindingKind::Note, "unarchived", &text)
     });
     Ok(stuck.into_iter().chain(gap).collect())
+}
+
+/// A lost primary that was promoted from the same data has archived files with the same names.
+fn of_failing_file(side: &Side, file: &str) -> Option<Finding> {
+    let mark = |state: &str| side.file(&format!("pg_wal/archive_status/{file}.{state}"));
+    let (kind, advice) = match file.rsplit_once('.') {
+        // No restore reads this file, and the first segment of the new timeline has its content.
+        Some((_, "partial"))
+            if std::fs::rename(mark("ready"), mark("done")).is_ok() || !mark("ready").exists() =>
+        {
+            return None;
+        }
+        Some((timeline, "history")) => (
+            FindingKind::Risk,
+            format!(
+                "if the archive has files of a lost primary that begin with {timeline}, move them away, and give all sides a restore_command"
+            ),
+        ),
+        _ => (FindingKind::Note, "its own log file has the cause".to_owned()),
+    };
+    Some(Finding::new(
+        kind,
+        "archiver",
+        &format!("the server cannot archive {file}, so its log grows; {advice}"),
+    ))
 }
 
 fn read_server(side: &Side, session: &Session) -> Result<Server> {
