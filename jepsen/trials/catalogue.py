@@ -6,6 +6,7 @@ from trials import (
     copies,
     drills,
     failover,
+    fallbacks,
     faults,
     haproxy_kit,
     hosts,
@@ -34,7 +35,7 @@ from trials import (
 )
 from trials.trial import Trial
 
-MODULES = [managed, postgres, rebuilds, sides, redis, mysql, rescue, upgrade, traffic, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, setup, takeover, routine, routing, sentinel, keepers, mysql_example, patroni, copies, losses, readiness, faults, predictions]
+MODULES = [managed, postgres, rebuilds, sides, redis, mysql, rescue, fallbacks, upgrade, traffic, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, setup, takeover, routine, routing, sentinel, keepers, mysql_example, patroni, copies, losses, readiness, faults, predictions]
 TRIALS: dict[str, Trial] = {name: trial for module in MODULES for name, trial in module.group.trials.items()}
 
 
