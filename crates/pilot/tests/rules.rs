@@ -188,3 +188,20 @@ fn a_lost_primary_with_the_lineage_of_its_fallback_keeps_nothing() {
         assert!(world.diary.unwrap().contains(&format!("west has discarded: {discard}")));
     }
 }
+
+#[test]
+fn a_fallback_does_not_wait_for_a_follow_that_its_run_has_given_up() {
+    let mut world = World::new(Setting::WithCanary, &ROWS);
+    world.strike(Move(1));
+    assert!((0..100).any(|_| {
+        world.tick();
+        world.hosts[0].agent.attempts.iter().any(|attempt| attempt.verb == "follow")
+    }));
+    for (fault, ms) in [(PowerOff(1), 0), (Cut(0), 20_000), (Repair(0), 20_000)] {
+        assert!(world.strike(fault));
+        world.wait(ms);
+    }
+    assert!(world.commits(0));
+    world.judge_progress();
+    assert_eq!(world.ledger.harm, None);
+}

@@ -39,14 +39,12 @@ pub(super) fn stop_primary<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
     }
 }
 
-/// Its `follow` may wait forever for the lost writer.
 pub(super) fn prepare_fallback<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
     if !facts.service.needs_fallback(region) {
         return Pass;
     }
-    let mut tasks = facts.service.record.tasks.iter();
-    match tasks.find(|(id, task)| task.job == Job::Follow && task.side == region && facts.state.goes_on(id)) {
-        Some((id, _)) => Verdict::act(Order::Cancel(id.clone()), Why::Obsolete(id)),
+    match cancel_obsolete(facts, region) {
+        Some(verdict) => verdict,
         None if facts.is(region, Role::Stopped) => run(facts, Job::Start, region, Why::Fallback),
         None => Pass,
     }
@@ -87,18 +85,8 @@ pub(super) fn follow<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
     if !facts.is_sound() && !facts.has_lost_data() {
         return Pass;
     }
-    let mut tasks = service.record.tasks.iter();
-    if let Some((id, _)) = tasks.find(|(_, task)| task.side == region && is_obsolete(facts, task)) {
-        return if facts.state.goes_on(id) {
-            Verdict::act(Order::Cancel(id.clone()), Why::Obsolete(id))
-        } else {
-            Pass
-        };
-    }
-    if let Some((run, _)) = facts.state.abandoned_follow(service, region)
-        && may_hang(facts, region, run.started.stamp.time_ms)
-    {
-        return Verdict::act(Order::Cancel(run.id.clone()), Why::Obsolete(&run.id));
+    if let Some(verdict) = cancel_obsolete(facts, region) {
+        return verdict;
     }
     let is_needed = facts.has_data() && !service.follows(region) && has_had_time_to_connect(facts, region);
     if is_needed && facts.is_sound() && may_change(facts, region) {
@@ -106,6 +94,17 @@ pub(super) fn follow<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
     } else {
         Pass
     }
+}
+
+/// Cancels a run that may hang on this side, or the `follow` of a run that has given it up.
+fn cancel_obsolete<'a>(facts: &Facts<'a>, region: &str) -> Option<Verdict<'a>> {
+    let cancel = |id: &'a str| Verdict::act(Order::Cancel(id.into()), Why::Obsolete(id));
+    let mut tasks = facts.service.record.tasks.iter();
+    if let Some((id, _)) = tasks.find(|(_, task)| task.side == region && is_obsolete(facts, task)) {
+        return Some(if facts.state.goes_on(id) { cancel(id) } else { Pass });
+    }
+    let (run, _) = facts.state.abandoned_follow(&facts.service, region)?;
+    may_hang(facts, region, run.started.stamp.time_ms).then(|| cancel(&run.id))
 }
 
 /// These may hang: the start of a former writer or of a damaged copy, and a copy whose source has gone away.
@@ -122,7 +121,9 @@ fn is_obsolete(facts: &Facts<'_>, task: &Task) -> bool {
 
 /// Whether a `follow` that began at this time stands still, or has lost its source since.
 fn may_hang(facts: &Facts<'_>, region: &str, began_ms: u64) -> bool {
-    facts.side(region).is_stuck() || began_ms < facts.side(facts.writer).restarted_ms
+    facts.side(region).is_stuck()
+        || began_ms < facts.side(facts.writer).restarted_ms
+        || facts.service.needs_fallback(region)
 }
 
 /// Only time in which the writer was seen to serve counts. It may have died together with the copy's connection.
