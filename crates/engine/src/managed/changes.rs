@@ -184,27 +184,24 @@ impl ManagedState {
     pub(crate) fn begin_promotion(&mut self, region: &str, is_accepted: bool, rules: Rules) {
         let Some(side) = self.sides.get_mut(region) else { return };
         side.is_whole = false;
-        let has_twin = rules.has_fallbacks()
-            && match &self.promotion {
-                Some(earlier) if self.writer.as_deref() == Some(region) => earlier.has_twin,
-                Some(_) => true,
-                None => self.writer.as_deref() != Some(region) && side.relation != Relation::Copy,
-            };
         let (lineage, position) =
             side.status.clone().map(|status| (status.lineage, status.position)).unwrap_or_default();
-        let writer = self.writer.replace(region.to_owned()).unwrap_or_else(|| region.to_owned());
-        let replaced = self.promotion.clone().filter(|_| rules.has_fallbacks()).and_then(|earlier| {
-            if writer == region { earlier.replaced } else { Some(Box::new((writer.clone(), earlier))) }
-        });
-        let former_writer = self.promotion.take().map_or(writer, |earlier| earlier.former_writer);
+        let writer = self.writer.replace(region.to_owned());
+        let is_repeated = writer.as_deref() == Some(region);
+        let writer = writer.unwrap_or_else(|| region.to_owned());
+        let (former_writer, has_twin, replaced) = match self.promotion.take() {
+            Some(earlier) if is_repeated => (earlier.former_writer, earlier.has_twin, earlier.replaced),
+            Some(earlier) => (earlier.former_writer.clone(), true, Some(Box::new((writer, earlier)))),
+            None => (writer, !is_repeated && side.relation != Relation::Copy, None),
+        };
         self.promotion = Some(Promotion {
             former_writer,
             lineage,
             position,
             succeeded_ms: None,
             is_accepted,
-            has_twin,
-            replaced,
+            has_twin: has_twin && rules.has_fallbacks(),
+            replaced: replaced.filter(|_| rules.has_fallbacks()),
         });
         self.history.note_awaited(None);
     }

@@ -132,14 +132,6 @@ impl Transition<'_> {
         }
     }
 
-    /// Tells the agent to end an attempt that was given up.
-    pub(crate) fn stop_verb(&mut self, index: StepIndex) {
-        let Some(attempt) = self.attempt(index) else { return };
-        attempt.stopping = true;
-        let instance = AgentInstance::clone(&attempt.instance);
-        self.agents.touch(&instance, self.at.index);
-    }
-
     /// Takes an attempt that was given up from its agent, which can no longer act on it.
     pub(crate) fn release_verb(&mut self, index: StepIndex) {
         let Some(attempt) = self.attempt(index) else { return };

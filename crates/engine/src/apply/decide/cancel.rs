@@ -94,12 +94,18 @@ impl Transition<'_> {
         if status != Status::Running || !attempt.is_under_way() || attempt.stopping {
             return;
         }
-        attempt.stopping = true;
-        let instance = AgentInstance::clone(&attempt.instance);
-        let attempt = attempt.number;
-        self.agents.touch(&instance, self.at.index);
+        let (agent, attempt) = (attempt.instance.agent.clone(), attempt.number);
+        self.stop_attempt(index);
         let step = self.name(index);
         let direction = self.direction(index);
-        self.record(Event::StopAsked { step, attempt, agent: instance.agent, direction });
+        self.record(Event::StopAsked { step, attempt, agent, direction });
+    }
+
+    /// Tells the agent to end the attempt, even if the run has given it up.
+    pub(crate) fn stop_attempt(&mut self, index: StepIndex) {
+        let Some(attempt) = self.attempt(index) else { return };
+        attempt.stopping = true;
+        let instance = AgentInstance::clone(&attempt.instance);
+        self.agents.touch(&instance, self.at.index);
     }
 }

@@ -127,7 +127,7 @@ impl State {
                     .filter_map(|region| self.abandoned_follow(&service, region))
                     .find(|(run, _)| run.id == *id) =>
             {
-                self.transition_and_wake(at, id, |transition| transition.stop_verb(index));
+                self.transition_and_wake(at, id, |transition| transition.stop_attempt(index));
             }
             Order::Adopt(region) if may_adopt(&service, region) => {
                 self.services.change_managed(at, name, Some("its status"), |record| {
