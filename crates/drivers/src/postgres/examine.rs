@@ -1,4 +1,5 @@
-//! The verb `examine`. It collects facts, and changes nothing but Baton's copy of a password that has been replaced.
+//! The verb `examine`. It collects facts. It changes only Baton's copy of a password that has been replaced,
+//! and the mark of a partial segment that jams the archiver.
 
 use std::path::PathBuf;
 
@@ -97,7 +98,10 @@ fn of_main_file(launcher: &Launcher<'_>, used: &str) -> Option<Finding> {
 /// Neither holds up a failover, but a backup cannot be restored past a gap.
 fn of_archive(side: &Side, session: &Session, own: &Server) -> Result<Vec<Finding>> {
     let failing: Vec<String> = session.get("ARRAY(SELECT last_failed_wal FROM pg_stat_archiver WHERE last_failed_time > greatest(last_archived_time, now() - interval '90s') AND NOT pg_is_in_recovery())")?;
-    let stuck = failing.first().and_then(|file| of_failing_file(side, file));
+    let stuck = match failing.first() {
+        Some(file) if !skip_partial(side, file) => Some(of_failing_file(file)),
+        _ => None,
+    };
     let gap = find_unarchived(side).filter(|_| own.settings.get("archive_mode") == "on").map(|folder| {
         let text = format!("the archive lacks the log in {}; archive that or make a new backup, and then remove the directory", folder.display());
         Finding::new(FindingKind::Note, "unarchived", &text)
@@ -105,16 +109,17 @@ fn of_archive(side: &Side, session: &Session, own: &Server) -> Result<Vec<Findin
     Ok(stuck.into_iter().chain(gap).collect())
 }
 
-/// A lost primary that was promoted from the same data has archived files with the same names.
-fn of_failing_file(side: &Side, file: &str) -> Option<Finding> {
+/// Lets the archiver pass a partial segment, and tells whether it can.
+/// No restore reads such a file, and the first segment of the new timeline has its content.
+fn skip_partial(side: &Side, file: &str) -> bool {
     let mark = |state: &str| side.file(&format!("pg_wal/archive_status/{file}.{state}"));
+    file.ends_with(".partial")
+        && (std::fs::rename(mark("ready"), mark("done")).is_ok() || !mark("ready").exists())
+}
+
+/// A lost primary that was promoted from the same data has archived files with the same names.
+fn of_failing_file(file: &str) -> Finding {
     let (kind, advice) = match file.rsplit_once('.') {
-        // No restore reads this file, and the first segment of the new timeline has its content.
-        Some((_, "partial"))
-            if std::fs::rename(mark("ready"), mark("done")).is_ok() || !mark("ready").exists() =>
-        {
-            return None;
-        }
         Some((timeline, "history")) => (
             FindingKind::Risk,
             format!(
@@ -123,11 +128,7 @@ fn of_failing_file(side: &Side, file: &str) -> Option<Finding> {
         ),
         _ => (FindingKind::Note, "its own log file has the cause".to_owned()),
     };
-    Some(Finding::new(
-        kind,
-        "archiver",
-        &format!("the server cannot archive {file}, so its log grows; {advice}"),
-    ))
+    Finding::new(kind, "archiver", &format!("the server cannot archive {file}, so its log grows; {advice}"))
 }
 
 fn read_server(side: &Side, session: &Session) -> Result<Server> {
