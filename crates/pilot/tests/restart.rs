@@ -52,14 +52,36 @@ fn clients_notice_only_one_move() {
     }
 }
 
-#[test]
-fn a_restart_keeps_all_laws() {
-    for setting in Setting::ALL {
-        for (number, wish) in [Fault::Restart, Fault::Maintain].into_iter().enumerate() {
-            let faults = second_faults(Fault::all(setting), 7 * setting as usize + 3 * number, 47);
-            search_from(begin(setting, wish), Some(faults));
-        }
+fn search(setting: Setting) {
+    for (number, wish) in [Fault::Restart, Fault::Maintain].into_iter().enumerate() {
+        let faults = second_faults(Fault::all(setting), 7 * setting as usize + 3 * number, 47);
+        search_from(begin(setting, wish), Some(faults));
     }
+}
+
+#[test]
+fn a_restart_of_two_sides_keeps_all_laws() {
+    Setting::ALL.into_iter().filter(|setting| setting.sides() == 2).for_each(search);
+}
+
+#[test]
+fn a_restart_of_three_sides_keeps_all_laws() {
+    search(Setting::Three);
+}
+
+#[test]
+fn a_restart_of_three_synchronous_sides_keeps_all_laws() {
+    search(Setting::SynchronousThree);
+}
+
+#[test]
+fn the_side_that_is_being_maintained_is_removed_only_after_a_cancel() {
+    let mut world = begin(Setting::Three, Fault::Maintain);
+    world.wait(4000);
+    assert_eq!(maintained(&world), [0, 1, 0]);
+    assert!(!world.clone().strike(Fault::Remove(1)));
+    world.wish(Wish::CancelRestart);
+    assert!(world.strike(Fault::Remove(1)));
 }
 
 #[test]

@@ -7,7 +7,7 @@ use baton_plan::{Automation, Plan};
 
 use crate::apply::start::Start;
 use crate::log::{Answer, Moment, Rejection, Reply, Request};
-use crate::managed::Topology;
+use crate::managed::{Next, Topology};
 use crate::plans::document::{ChangeSet, Conflict, Document, DocumentId, DocumentKind};
 use crate::plans::kind::PlanKind;
 use crate::run::intent::changed_services;
@@ -121,6 +121,16 @@ impl State {
         {
             return refuse(format!(
                 "the primary of `{name}` is in {writer}, so that side cannot be removed; move the service first"
+            ));
+        }
+        // The restart would go on with the next host, while this one may still reboot.
+        if let Some(turn) = service.record.open_restart().and_then(|restart| restart.turn.as_ref())
+            && !new.regions.contains(&turn.side)
+        {
+            return refuse(format!(
+                "`{name}` is being restarted in {}, so that side cannot be removed; wait, or run `{}` first",
+                turn.side,
+                Next::CancelRestart(name)
             ));
         }
         if Topology::of(new).is_some_and(|new| {
