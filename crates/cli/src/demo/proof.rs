@@ -21,9 +21,6 @@ pub(crate) fn prove(stage: &Stage, result: &DemoResult, progress: &Progress) -> 
     if result.run.step(&result.interrupted_step).is_none_or(|step| step.attempts.len() != 1) {
         wrong.push(format!("`{}`, in which the leader died, was attempted again", result.interrupted_step));
     }
-    if result.run.takeovers != 1 {
-        wrong.push(format!("the run was taken over {} times, not once", result.run.takeovers));
-    }
     progress.note("");
     for sentence in &wrong {
         progress.bad(sentence);

@@ -44,6 +44,8 @@ struct Kill {
     step: String,
     /// The wall time, as timelines record it.
     at_ms: i64,
+    /// A busy machine can have caused takeovers before the kill.
+    earlier_takeovers: u32,
 }
 
 /// Starts the run, kills the leader while a step that is not idempotent is running, and follows the run to its end.
@@ -80,6 +82,10 @@ pub(crate) async fn interrupt(
     let (run, kill, takeover_ms) = follow(cluster, client, run, is_chosen, progress).await?;
     let kill =
         kill.context("no step that is not idempotent ran long enough for the leader to be killed in it")?;
+    anyhow::ensure!(
+        run.takeovers > kill.earlier_takeovers,
+        "the run has ended without a takeover after the kill"
+    );
     restart_coordinator(cluster, client, kill.leader, progress).await?;
     Ok(DemoResult { run, interrupted_step: kill.step, takeover_ms })
 }
@@ -134,7 +140,9 @@ async fn follow(
             Some(WatchEvent::Lost(_)) => continue,
             Some(WatchEvent::Changed(view)) => view,
         };
-        if let Some(kill) = kill.as_ref().filter(|_| takeover_ms == 0 && view.takeovers > 0) {
+        if let Some(kill) =
+            kill.as_ref().filter(|kill| takeover_ms == 0 && view.takeovers > kill.earlier_takeovers)
+        {
             takeover_ms = measure_takeover(client, run, kill).await?;
             print_takeover(client, kill, takeover_ms, progress).await?;
         }
@@ -142,7 +150,7 @@ async fn follow(
         if kill.is_none()
             && let Some(step) = view.steps.iter().find(|step| is_kill_target(step) && is_chosen(step))
         {
-            kill = Some(kill_leader(cluster, client, step, progress).await?);
+            kill = Some(kill_leader(cluster, client, &view, step, progress).await?);
         }
         if last.insert(view).needs_operator {
             break;
@@ -165,6 +173,7 @@ fn is_kill_target(step: &StepView) -> bool {
 async fn kill_leader(
     cluster: &mut Cluster,
     client: &Client,
+    run: &RunView,
     step: &StepView,
     progress: &Progress,
 ) -> Result<Kill> {
@@ -176,7 +185,7 @@ async fn kill_leader(
     let step = step.step.clone();
     progress.bad(&format!("kill -9 {pid}: coordinator {leader}, the leader, dies in the middle of `{step}`"));
     progress.note("the step keeps running: its process belongs to a supervisor, not to a coordinator");
-    Ok(Kill { leader, step, at_ms })
+    Ok(Kill { leader, step, at_ms, earlier_takeovers: run.takeovers })
 }
 
 /// The time from the kill to the takeover in the run's timeline. A watch sees it later, because it has to connect again.
