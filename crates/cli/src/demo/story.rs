@@ -82,10 +82,7 @@ pub(crate) async fn interrupt(
     let (run, kill, takeover_ms) = follow(cluster, client, run, is_chosen, progress).await?;
     let kill =
         kill.context("no step that is not idempotent ran long enough for the leader to be killed in it")?;
-    anyhow::ensure!(
-        run.takeovers > kill.earlier_takeovers,
-        "the run has ended without a takeover after the kill"
-    );
+    let takeover_ms = takeover_ms.context("the run has ended without a takeover after the kill")?;
     restart_coordinator(cluster, client, kill.leader, progress).await?;
     Ok(DemoResult { run, interrupted_step: kill.step, takeover_ms })
 }
@@ -125,10 +122,10 @@ async fn follow(
     run: &str,
     is_chosen: fn(&StepView) -> bool,
     progress: &Progress,
-) -> Result<(RunView, Option<Kill>, u128)> {
+) -> Result<(RunView, Option<Kill>, Option<u128>)> {
     let mut watch = client.watch(run);
     let mut known = BTreeMap::new();
-    let (mut kill, mut takeover_ms, mut last) = (None::<Kill>, 0, None::<Arc<RunView>>);
+    let (mut kill, mut takeover_ms, mut last) = (None::<Kill>, None::<u128>, None::<Arc<RunView>>);
     let deadline = Instant::now() + RUN_TIMEOUT;
     loop {
         let left = deadline.saturating_duration_since(Instant::now());
@@ -141,16 +138,17 @@ async fn follow(
             Some(WatchEvent::Changed(view)) => view,
         };
         if let Some(kill) =
-            kill.as_ref().filter(|kill| takeover_ms == 0 && view.takeovers > kill.earlier_takeovers)
+            kill.as_ref().filter(|kill| takeover_ms.is_none() && view.takeovers > kill.earlier_takeovers)
         {
-            takeover_ms = measure_takeover(client, run, kill).await?;
-            print_takeover(client, kill, takeover_ms, progress).await?;
+            let ms = measure_takeover(client, run, kill).await?;
+            print_takeover(client, kill, ms, progress).await?;
+            takeover_ms = Some(ms);
         }
         print_changes(&view, &mut known, progress);
         if kill.is_none()
             && let Some(step) = view.steps.iter().find(|step| is_kill_target(step) && is_chosen(step))
         {
-            kill = Some(kill_leader(cluster, client, &view, step, progress).await?);
+            kill = Some(kill_leader(cluster, client, view.takeovers, step, progress).await?);
         }
         if last.insert(view).needs_operator {
             break;
@@ -173,7 +171,7 @@ fn is_kill_target(step: &StepView) -> bool {
 async fn kill_leader(
     cluster: &mut Cluster,
     client: &Client,
-    run: &RunView,
+    earlier_takeovers: u32,
     step: &StepView,
     progress: &Progress,
 ) -> Result<Kill> {
@@ -185,7 +183,7 @@ async fn kill_leader(
     let step = step.step.clone();
     progress.bad(&format!("kill -9 {pid}: coordinator {leader}, the leader, dies in the middle of `{step}`"));
     progress.note("the step keeps running: its process belongs to a supervisor, not to a coordinator");
-    Ok(Kill { leader, step, at_ms, earlier_takeovers: run.takeovers })
+    Ok(Kill { leader, step, at_ms, earlier_takeovers })
 }
 
 /// The time from the kill to the takeover in the run's timeline. A watch sees it later, because it has to connect again.
