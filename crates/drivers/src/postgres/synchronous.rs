@@ -56,6 +56,7 @@ pub(super) struct Waiting {
 #[derive(Debug, Deserialize)]
 pub(super) struct Receiver {
     pub(super) name: String,
+    address: Option<String>,
     is_standby: bool,
     /// It could confirm commits, now or when another one has gone.
     fits: bool,
@@ -90,6 +91,12 @@ impl Waiting {
         let is_blocked = !self.confirming().any(|one| one.answers || !self.has_late_commit);
         let fitting = Vec::from_iter(self.receivers.iter().filter(|one| one.fits));
         let has_stranger = fitting.iter().any(|one| !one.is_standby);
+        // The former host of a side keeps its name. A host that has rebooted can have two connections.
+        let has_namesake = fitting.iter().any(|one| {
+            fitting
+                .iter()
+                .any(|other| other.name.eq_ignore_ascii_case(&one.name) && other.address != one.address)
+        });
         let is_only_copy = fitting.len() <= 1 && side.values.get("standbys").is_empty();
         if is_blocked && side.values.has("commit-alone") {
             Some("blocked")
@@ -98,7 +105,8 @@ impl Waiting {
         {
             Some("alone")
         } else {
-            (!has_stranger && self.applies_to_all && (has_regions || is_only_copy)).then_some("synchronous")
+            (!has_stranger && !has_namesake && self.applies_to_all && (has_regions || is_only_copy))
+                .then_some("synchronous")
         }
     }
 
@@ -110,7 +118,7 @@ impl Waiting {
             None if !side.values.has("synchronous") || !side.values.get("standbys").is_empty() => {}
             None if self.applies_to_all => {
                 let names = Vec::from_iter(self.receivers.iter().filter(|one| one.fits).map(|one| one.name.as_str())).join(", ");
-                outputs.push(("warning", format!("a commit may miss the copy, because a receiver that is no side fits {STANDBY_NAMES}; name only the sides there. These fit: {names}")));
+                outputs.push(("warning", format!("a commit may miss the copy, because a receiver that is no side fits {STANDBY_NAMES}; stop that receiver, or name only the sides there. These fit: {names}")));
             }
             None => outputs.push(("warning", "a commit may miss the copy, because synchronous_commit is not on for all roles and databases; turn it on".into())),
         }
@@ -168,7 +176,7 @@ pub(super) fn synchronize(side: &Side) -> Result<()> {
 mod tests {
     use super::*;
 
-    /// Each receiver is a name, and letters for a standby, that it fits, confirms and answers.
+    /// Each receiver is a name, and letters for a standby, that it fits, confirms and answers. `2` is a second address.
     fn commits(
         values: &[(&str, &str)],
         setting: &str,
@@ -178,7 +186,8 @@ mod tests {
         let receivers = receivers.split_whitespace().map(|one| {
             let (name, flags) = one.split_once(':').unwrap();
             let [is_standby, fits, confirms, answers] = ['s', 'f', 'c', 'a'].map(|flag| flags.contains(flag));
-            Receiver { name: name.into(), is_standby, fits, confirms, answers }
+            let address = Some(if flags.contains('2') { "10.0.0.2" } else { "10.0.0.1" }.into());
+            Receiver { name: name.into(), address, is_standby, fits, confirms, answers }
         });
         let waiting = Waiting { receivers: receivers.collect(), has_late_commit, applies_to_all: true };
         waiting.commits(&Side::with("/".as_ref(), values), setting).unwrap_or("no claim")
@@ -199,6 +208,8 @@ mod tests {
             (&[("commit-alone", "false")], "*", "", "synchronous"),
             (three, "*", "west:sfca", "alone"),
             (three, "ANY 1 (baton_b_1,baton_c)", "baton_b_1:sfca baton_c:sfca", "synchronous"),
+            (three, "ANY 1 (baton_b_1,baton_c)", "baton_c:sfc baton_c:sfca", "synchronous"),
+            (three, "ANY 1 (baton_b_1,baton_c)", "baton_c:sfc baton_c:sfca2", "no claim"),
         ] {
             assert_eq!(commits(values, setting, receivers, false), expected, "{setting} {receivers}");
         }

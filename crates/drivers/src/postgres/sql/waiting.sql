@@ -1,6 +1,7 @@
 SELECT
   (SELECT coalesce(json_agg(json_build_object(
       'name', application_name,
+      'address', client_addr,
       -- A receiver that replays nothing, or reads one database, is no side.
       'is_standby', replay_lsn IS NOT NULL AND datid IS NULL,
       'fits', sync_state <> 'async',
