@@ -86,6 +86,18 @@ def takes_writes(host: Host) -> bool:
     return run(*inside("outside"), "psql", "-XAt", f"host={host.address} user=postgres connect_timeout=3", "-c", "SELECT pg_is_in_recovery()", check=False) == "f"
 
 
+def add_empty_host(primary: Host) -> Host:
+    primary.world.add("south")
+    new = Host(primary.world, "south")
+    new.install(next(ROOT.glob("package/*.deb")))
+    allow_replication(primary)
+    primary.do(f"systemctl reload {UNIT}")
+    for file in ("postgresql.conf", "pg_hba.conf"):
+        new.write(f"/etc/postgresql/15/main/{file}", primary.read(f"/etc/postgresql/15/main/{file}"))
+    new.do(f"systemctl stop {UNIT}; rm -r {DATA}")
+    return new
+
+
 @group.trial()
 def install_and_remove(hosts: list[Host]) -> None:
     east, west, north = hosts
@@ -134,14 +146,7 @@ def replace(hosts: list[Host]) -> None:
     east.world.power_off("east")
     wait_for("the failover", lambda: takes_writes(west))
 
-    east.world.add("south")
-    new = Host(east.world, "south")
-    new.install(next(ROOT.glob("package/*.deb")))
-    allow_replication(west)
-    west.do(f"systemctl reload {UNIT}")
-    for file in ("postgresql.conf", "pg_hba.conf"):
-        new.write(f"/etc/postgresql/15/main/{file}", west.read(f"/etc/postgresql/15/main/{file}"))
-    new.do(f"systemctl stop {UNIT}; rm -r {DATA}")
+    new = add_empty_host(west)
     client = start_client(west)
     invited = wait_for("a silent agent", lambda: west.do("baton host invite --replace east-1 --root key -o json"))
     new.do(f"{TYPED} {json.loads(invited)['command']}")
@@ -156,6 +161,26 @@ def replace(hosts: list[Host]) -> None:
     assert not east.do("pgrep -x postgres || true") and not client.errors, client.errors
     await_serving(north)
     west.world.power_off("west")
+    wait_for("a failover to the new host", lambda: takes_writes(new))
+
+
+@group.trial()
+def move_copy(hosts: list[Host]) -> None:
+    """The copy gets another host, while the old one keeps running."""
+    east, west, north = hosts
+    follow_guide(*hosts)
+    new = add_empty_host(east)
+    client = start_client(east)
+    invitation = json.loads(east.do("baton host invite -o json"))["invitation"]
+    new.do(f"{TYPED} baton join {invitation} --secret postgres --region west")
+    east.write("/root/shop.yaml", east.read("/root/shop.yaml").replace("- west", f"- {{region: west, agent: west-2, host: {new.address}}}"))
+    east.do("baton apply shop.yaml")
+    wait_for("the question", lambda: "confirm that it replaces" in north.do("baton status || true"))
+    west.do(f"systemctl disable --now {UNIT}")
+    north.do("baton service set shop west inactive --reason moved")
+    await_serving(north)
+    assert not client.errors, client.errors
+    east.world.power_off("east")
     wait_for("a failover to the new host", lambda: takes_writes(new))
 
 

@@ -6,6 +6,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+const KEEPER_SUFFIX: &str = ".keeper";
+
 /// The hosts of a cluster. Processes that were set up by hand belong to none.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hosts {
@@ -78,11 +80,16 @@ impl Hosts {
     pub fn claimed(&self, claim: &str) -> Option<(&String, &Host)> {
         self.by_name.iter().find(|(_, host)| host.claim == claim)
     }
+
+    /// The host whose keeper has a certificate with this full name, and the name of that host.
+    pub(crate) fn of_keeper(&self, keeper: &str) -> Option<(&String, &Host)> {
+        self.by_name.get_key_value(keeper.rsplit('/').next()?.strip_suffix(KEEPER_SUFFIX)?)
+    }
 }
 
 /// The name in the certificate of a host's keeper.
 pub fn keeper_name(host: &str) -> String {
-    format!("{host}.keeper")
+    format!("{host}{KEEPER_SUFFIX}")
 }
 
 /// The person as whom root acts on the host of a coordinator.

@@ -46,6 +46,10 @@ pub(crate) fn answer(term: &LeaderTerm, service: &str, report: Report) -> Option
     let mut leaders = lock_in_place(&term.keepers.leaders);
     term.cluster.read(|state| {
         let (lease, now_ms) = (state.trusted_lease(service)?, term.clock.now().time_ms);
+        // Its report would hide the new host's keeper. It still needs the permit that closes the old server.
+        if state.is_former_keeper(service, &report.status.keeper) {
+            return lease.permit().cloned();
+        }
         if !lease.seen().keepers.iter().flatten().any(|known| *known == report.status) {
             term.keepers.news.notify_one();
         }

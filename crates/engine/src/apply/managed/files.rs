@@ -151,6 +151,9 @@ impl State {
                 "the file changes the host or the port of the primary of `{name}`; if that is right, run `baton service pause {name}` first"
             ));
         }
+        if let Some(new) = new.managed.as_deref().filter(|_| self.rules().binds_hosts()) {
+            self.require_own_keepers(&service, new)?;
+        }
         match service.lease {
             _ if new.managed.as_ref().is_some_and(|new| new.has_data() != service.file.has_data()) => {
                 refuse(format!(

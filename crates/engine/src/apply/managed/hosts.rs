@@ -1,9 +1,11 @@
 //! A side with data has one host, which is known by the journal of its agent.
 
+use baton_lease::KeeperId;
+use baton_plan::managed::{Managed, ManagedSide};
 use baton_plan::shell::quoted;
 
 use crate::agents::state::RefusedAgent;
-use crate::log::{AgentInstance, Join, Moment};
+use crate::log::{AgentInstance, Join, Moment, Rejection};
 use crate::services::managed::ManagedService;
 use crate::state::State;
 
@@ -46,6 +48,52 @@ impl State {
                 None
             }
         })
+    }
+
+    /// Whether a side has moved away from the host of this keeper, which then cannot open or close its server.
+    pub fn is_former_keeper(&self, name: &str, keeper: &KeeperId) -> bool {
+        let side = self.service(name).and_then(|(service, _)| service.managed.as_ref()?.side(&keeper.region));
+        side.is_some_and(|side| self.has_moved_away(name, side, keeper))
+    }
+
+    /// Baton knows that only of hosts that have joined. The holder's keeper always counts, because it needs renewals.
+    fn has_moved_away(&self, name: &str, side: &ManagedSide, keeper: &KeeperId) -> bool {
+        let hosts = &self.access.hosts;
+        let is_elsewhere = hosts
+            .of_keeper(&keeper.name)
+            .is_some_and(|(agent, host)| *agent != side.agent && host.address != side.value("host"));
+        is_elsewhere
+            && hosts.by_name.contains_key(&side.agent)
+            && self
+                .services
+                .lease((name, &side.region))
+                .is_some_and(|(lease, own)| lease.permit().is_some_and(|permit| permit.holder != own))
+    }
+
+    /// Refuses a file that moves a side away from a keeper which would go on speaking for it.
+    pub(super) fn require_own_keepers(
+        &self,
+        service: &ManagedService<'_>,
+        new: &Managed,
+    ) -> Result<(), Rejection> {
+        for side in &new.sides {
+            let (name, region, host) = (service.name, &side.region, side.value("host"));
+            if service
+                .file
+                .side(region)
+                .is_some_and(|old| old.agent != side.agent && old.value("host") != host)
+                && let Some((lease, own)) =
+                    service.lease_of(region).filter(|(lease, own)| !lease.is_vacant(*own))
+                && let Some(keeper) = lease.keeper(own).map(|status| &status.keeper)
+                && keeper.address.rsplit_once(':').is_none_or(|(at, _)| at.trim_matches(['[', ']']) != host)
+                && !self.has_moved_away(name, side, keeper)
+            {
+                return Err(Rejection::Refused(format!(
+                    "the file gives the side of `{name}` in {region} another host, but the keeper of the old host still answers; stop the server and then the keeper there"
+                )));
+            }
+        }
+        Ok(())
     }
 
     /// Notes the present journal of an agent in the records of its services, which outlast the agent's own.
