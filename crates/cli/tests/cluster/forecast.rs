@@ -83,7 +83,11 @@ fn a_run_knows_how_long_it_takes_and_that_its_objective_is_missed() {
     });
     assert_eq!((&forecast["chance_met"], &forecast["runs"]), (&0.0.into(), &0.into()), "{forecast}");
     assert!(forecast["p50_ms"].as_u64() > Some(1_800_000), "{forecast}");
-    let shown = cluster.baton(&["run", "show", &run]).success().stdout;
+    // A busy coordinator answers without the remaining time.
+    let shown = cluster.wait_for("the remaining time", || {
+        let shown = cluster.baton(&["run", "show", &run]).success().stdout;
+        Some(shown).filter(|shown| !shown.contains("for the whole recovery"))
+    });
     assert!(shown.matches("90 % within").count() == 1 && shown.contains("objective of 2 s"), "{shown}");
     cluster.wait_until("the objective is missed", || {
         cluster.event_kinds(&run).contains(&"objective_missed".into())
