@@ -361,4 +361,6 @@ changes! {
     RELAPSES = 7 => pages_relapses;
     /// A `returned` trigger asks after its last run was undone.
     UNDONE_RETURNS = 7 => doubts_undone_returns;
+    /// A stop that was granted after an override waits for no activation.
+    GRANTED_STOPS = 7 => keeps_granted_stops;
 }

@@ -7,7 +7,7 @@ use baton_plan::plan::{Action, StepIndex};
 use crate::log::Direction;
 use crate::run::isolating;
 use crate::run::reason::Reason;
-use crate::run::step::{Signoff, Status, StepState};
+use crate::run::step::{Attempt, Signoff, Status, StepState};
 use crate::schedule::blocker::Blocker;
 use crate::schedule::guard::protection::depends_on;
 use crate::schedule::guard::verdict::Verdict;
@@ -119,6 +119,11 @@ impl Transition<'_> {
 
     /// A step that will activate a side which is inactive now, and for which the run is working, as in a rolling restart.
     fn coming_activation(&self, index: StepIndex, stop: &Change) -> Option<StepIndex> {
+        // The activation may be waiting only because this stop was granted. Taking the stop back would grant it again.
+        let is_granted = self.run.steps[index].current().is_some_and(Attempt::is_under_way);
+        if is_granted && self.rules.keeps_granted_stops() {
+            return None;
+        }
         let is_coming = |other: &StepIndex| {
             let restores = |change: &Change| {
                 let side = self.services.side(&change.service, &change.region);
