@@ -284,6 +284,23 @@ fn a_primary_that_nobody_could_replace_serves_again_although_its_keeper_returns_
 }
 
 #[test]
+fn new_leaders_add_nothing_to_the_loss_of_a_fallback() {
+    let mut world = World::new(Setting::Guarded, &ROWS);
+    world.strike(Fault::Move(1));
+    while !world.commits(1) {
+        world.tick();
+    }
+    assert!(world.strike(Fault::PowerOff(1)) && world.strike(Fault::KillAgent(0)));
+    for _ in 0..8 {
+        world.wait(10_000);
+        world.elect();
+    }
+    world.strike(Fault::Repair(0));
+    world.wait(20_000);
+    assert!(world.commits(0), "{:?}", world.decisions);
+}
+
+#[test]
 fn the_time_in_which_the_canary_is_refused_is_not_measured() {
     let mut world = World::new(Setting::WithCanary, &ROWS);
     let unmeasured_ms =

@@ -44,6 +44,10 @@ pub(super) fn prepare_fallback<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'
         return Pass;
     }
     match cancel_obsolete(facts, region) {
+        // Until the permit has ended, each new leader must assume a further renewal, and so a larger loss.
+        _ if facts.ports(facts.writer) == Ports::RunOut => {
+            Verdict::act(Order::Close(facts.writer.into()), Why::Fallback)
+        }
         Some(verdict) => verdict,
         None if facts.is(region, Role::Stopped) => run(facts, Job::Start, region, Why::Fallback),
         None => Pass,
