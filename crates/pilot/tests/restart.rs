@@ -75,12 +75,14 @@ fn a_restart_of_three_synchronous_sides_keeps_all_laws() {
 }
 
 #[test]
-fn the_side_that_is_being_maintained_is_removed_only_after_a_cancel() {
+fn a_side_is_removed_only_once_its_host_can_no_longer_reboot() {
     let mut world = begin(Setting::Three, Fault::Maintain);
     world.wait(4000);
     assert_eq!(maintained(&world), [0, 1, 0]);
     assert!(!world.clone().strike(Fault::Remove(1)));
     world.wish(Wish::CancelRestart);
+    assert!(!world.clone().strike(Fault::Remove(1)));
+    world.wait(30_000);
     assert!(world.strike(Fault::Remove(1)));
 }
 

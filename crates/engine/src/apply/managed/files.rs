@@ -3,19 +3,41 @@
 use baton_plan::automation::Kind;
 use baton_plan::managed::{FROM, Job, Managed, TO};
 use baton_plan::service::{Service, lock_of_service};
+use baton_plan::shell::quoted;
 use baton_plan::{Automation, Plan};
 
 use crate::apply::start::Start;
 use crate::log::{Answer, Moment, Rejection, Reply, Request};
-use crate::managed::{Next, Topology};
+use crate::managed::{Next, Restart, Topology, Turn};
 use crate::plans::document::{ChangeSet, Conflict, Document, DocumentId, DocumentKind};
 use crate::plans::kind::PlanKind;
 use crate::run::intent::changed_services;
 use crate::run::state::Run;
+use crate::services::managed::ManagedService;
 use crate::state::State;
 
 fn belongs(plan: &str, service: &str, advice: &str) -> Rejection {
     Rejection::Refused(format!("plan `{plan}` belongs to the managed service `{service}`; {advice}"))
+}
+
+/// Refuses to give up the host on which a restart works. It may still reboot, also after a cancel.
+fn require_restarted_side(service: &ManagedService<'_>, new: Option<&Managed>) -> Result<(), Rejection> {
+    let Some(Restart { turn: Some(Turn { side, .. }), end, .. }) = &service.record.restart else {
+        return Ok(());
+    };
+    let (name, agent) = (service.name, service.file.side(side).map_or("", |side| &side.agent));
+    let advice = match end {
+        _ if new.and_then(|new| new.side(side)).is_some_and(|side| side.agent == agent) => return Ok(()),
+        None => format!("wait, or run `{}` first", Next::CancelRestart(name)),
+        Some(_) if service.is_maintained(side) => format!(
+            "wait for the end of `maintain`, or run `baton agent remove {}` if that host is off",
+            quoted(agent)
+        ),
+        Some(_) => return Ok(()),
+    };
+    Err(Rejection::Refused(format!(
+        "`{name}` is being restarted in {side}, so that side must keep its host; {advice}"
+    )))
 }
 
 impl State {
@@ -123,16 +145,7 @@ impl State {
                 "the primary of `{name}` is in {writer}, so that side cannot be removed; move the service first"
             ));
         }
-        // The restart would go on with the next host, while this one may still reboot.
-        if let Some(turn) = service.record.open_restart().and_then(|restart| restart.turn.as_ref())
-            && !new.regions.contains(&turn.side)
-        {
-            return refuse(format!(
-                "`{name}` is being restarted in {}, so that side cannot be removed; wait, or run `{}` first",
-                turn.side,
-                Next::CancelRestart(name)
-            ));
-        }
+        require_restarted_side(&service, new.managed.as_deref())?;
         if Topology::of(new).is_some_and(|new| {
             (new == Topology::ActiveActive) != (service.topology == Topology::ActiveActive)
         }) {
