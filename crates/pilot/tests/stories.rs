@@ -283,14 +283,31 @@ fn a_primary_that_nobody_could_replace_serves_again_although_its_keeper_returns_
     assert!(closed > 0);
 }
 
-#[test]
-fn new_leaders_add_nothing_to_the_loss_of_a_fallback() {
+/// The new primary is cut off at its first commit, and the fallback has no agent.
+fn delayed_fallback() -> World {
     let mut world = World::new(Setting::Guarded, &ROWS);
     world.strike(Fault::Move(1));
     while !world.commits(1) {
         world.tick();
     }
-    assert!(world.strike(Fault::PowerOff(1)) && world.strike(Fault::KillAgent(0)));
+    assert!(world.strike(Fault::Cut(1)) && world.strike(Fault::KillAgent(0)));
+    world
+}
+
+#[test]
+fn a_fallback_replaces_a_closed_primary_that_is_back_without_its_agent() {
+    let mut world = delayed_fallback();
+    world.wait(20_000);
+    assert!([Fault::Repair(1), Fault::KillAgent(1)].into_iter().all(|fault| world.strike(fault)));
+    world.wait(10_000);
+    world.strike(Fault::Repair(0));
+    world.wait(20_000);
+    assert!(world.commits(0), "{:?}", world.decisions);
+}
+
+#[test]
+fn new_leaders_add_nothing_to_the_loss_of_a_fallback() {
+    let mut world = delayed_fallback();
     for _ in 0..8 {
         world.wait(10_000);
         world.elect();

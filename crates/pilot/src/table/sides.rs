@@ -45,7 +45,7 @@ pub(super) fn prepare_fallback<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'
     }
     match cancel_obsolete(facts, region) {
         // Until the permit has ended, each new leader must assume a further renewal, and so a larger loss.
-        _ if facts.ports(facts.writer) == Ports::RunOut => {
+        _ if facts.ports(facts.writer) == Ports::RunOut && facts.may_fail_over() => {
             Verdict::act(Order::Close(facts.writer.into()), Why::Fallback)
         }
         Some(verdict) => verdict,

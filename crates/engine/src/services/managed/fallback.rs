@@ -55,7 +55,9 @@ impl ManagedService<'_> {
     /// Whether this fallback should take over. No rescue can help it, so the writer must be lost, unable to start, or without its data.
     pub fn needs_fallback(&self, region: &str) -> bool {
         let Some(writer) = self.fallback_loss_ms(region).and(self.writer()) else { return false };
-        let is_lost = self.record.sides[writer].closed.is_some() && !self.has_keeper(writer);
+        // A closed writer is opened only after an answer of its agent.
+        let can_return = self.has_keeper(writer) && self.asked_agent(writer).is_some();
+        let is_lost = self.record.sides[writer].closed.is_some() && !can_return;
         let last = self.record.ended.iter().rfind(|ended| ended.task.side == writer);
         let runs =
             self.last_status(writer).is_some_and(|last| matches!(last.role, Role::Primary | Role::Standby));
