@@ -1,8 +1,9 @@
 //! Each command that the pilot suggests must be accepted in the state in which it is suggested.
 
-use baton_engine::command::{Mode, MoveRequest, MoveResult, Request};
+use baton_engine::command::{AutomationChange, Mode, MoveRequest, MoveResult, Request};
 use baton_engine::managed::Wish;
 use baton_engine::{Answer, Batch, Command, Stamp, State};
+use baton_plan::automation::Kind;
 
 /// Why a command would be refused. One that only reads, or that a person must complete, counts as accepted.
 pub(crate) fn refusal(state: &State, index: u64, stamp: Stamp, hint: &str) -> Option<String> {
@@ -24,6 +25,10 @@ pub(crate) fn refusal(state: &State, index: u64, stamp: Stamp, hint: &str) -> Op
         ["service", "pause", name] => wish(name, Wish::Pause),
         ["service", "restart", name, ref flags @ ..] => {
             wish(name, Wish::Restart { maintains: !flags.is_empty() })
+        }
+        ["service", "delete", name] => {
+            let (kind, change) = (Kind::Service, AutomationChange::Delete);
+            Command::ChangeAutomation { request, kind, name: name.into(), change, reason }
         }
         ["service", "resume", name] => wish(name, Wish::Resume),
         ["service", "discard", name, region, ..] => wish(name, Wish::Discard(region.into())),

@@ -4,6 +4,7 @@ use baton_engine::managed::{RestartEnd, Wish};
 use baton_pilot::ROWS;
 
 use crate::faults::Fault;
+use crate::hints::refusal;
 use crate::sample::second_faults;
 use crate::search::search_from;
 use crate::world::{Setting, TICK_MS, World};
@@ -84,6 +85,21 @@ fn a_side_is_removed_only_once_its_host_can_no_longer_reboot() {
     assert!(!world.clone().strike(Fault::Remove(1)));
     world.wait(30_000);
     assert!(world.strike(Fault::Remove(1)));
+}
+
+#[test]
+fn a_service_is_not_deleted_while_its_host_may_reboot() {
+    let mut world = begin(Setting::Three, Fault::Maintain);
+    let has_run = |world: &World| !world.state.managed("shop", world.now()).unwrap().record.tasks.is_empty();
+    while maintained(&world) == [0; 3] || has_run(&world) {
+        world.tick();
+    }
+    world.wish(Wish::CancelRestart);
+    let refusal =
+        |world: &World| refusal(&world.state, world.index, world.now(), "baton service delete shop");
+    assert!(refusal(&world).unwrap().contains("the end of `maintain`"));
+    world.wait(60_000);
+    assert_eq!(refusal(&world), None);
 }
 
 #[test]

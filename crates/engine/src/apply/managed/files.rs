@@ -1,14 +1,14 @@
 //! Registers and deletes managed services. Their plans belong to them, and nothing else may start or change those.
 
 use baton_plan::automation::Kind;
-use baton_plan::managed::{FROM, Job, Managed, TO};
+use baton_plan::managed::{FROM, Job, Managed, ManagedSide, TO};
 use baton_plan::service::{Service, lock_of_service};
 use baton_plan::shell::quoted;
 use baton_plan::{Automation, Plan};
 
 use crate::apply::start::Start;
 use crate::log::{Answer, Moment, Rejection, Reply, Request};
-use crate::managed::{Next, Restart, Topology, Turn};
+use crate::managed::{Next, Topology};
 use crate::plans::document::{ChangeSet, Conflict, Document, DocumentId, DocumentKind};
 use crate::plans::kind::PlanKind;
 use crate::run::intent::changed_services;
@@ -20,24 +20,31 @@ fn belongs(plan: &str, service: &str, advice: &str) -> Rejection {
     Rejection::Refused(format!("plan `{plan}` belongs to the managed service `{service}`; {advice}"))
 }
 
-/// Refuses to give up the host on which a restart works. It may still reboot, also after a cancel.
-fn require_restarted_side(service: &ManagedService<'_>, new: Option<&Managed>) -> Result<(), Rejection> {
-    let Some(Restart { turn: Some(Turn { side, .. }), end, .. }) = &service.record.restart else {
-        return Ok(());
-    };
-    let (name, agent) = (service.name, service.file.side(side).map_or("", |side| &side.agent));
-    let advice = match end {
-        _ if new.and_then(|new| new.side(side)).is_some_and(|side| side.agent == agent) => return Ok(()),
-        None => format!("wait, or run `{}` first", Next::CancelRestart(name)),
-        Some(_) if service.is_maintained(side) => format!(
-            "wait for the end of `maintain`, or run `baton agent remove {}` if that host is off",
+/// The side in a region, unless a new file keeps it with its agent.
+fn lost_side<'a>(
+    service: &ManagedService<'a>,
+    region: &str,
+    new: Option<&Managed>,
+) -> Option<&'a ManagedSide> {
+    let agent = new.and_then(|new| new.side(region)).map(|side| &side.agent);
+    service.file.side(region).filter(|side| Some(&side.agent) != agent)
+}
+
+/// Refuses to forget a host that may still run `maintain`, or reboot. That outlasts the restart and its run.
+fn require_maintained_side(service: &ManagedService<'_>, new: Option<&Managed>) -> Result<(), Rejection> {
+    let region =
+        service.record.restart.as_ref().and_then(|restart| restart.maintained_side(service.now.time_ms));
+    match region
+        .filter(|region| service.is_maintained(region))
+        .and_then(|region| lost_side(service, region, new))
+    {
+        Some(ManagedSide { region, agent, .. }) => Err(Rejection::Refused(format!(
+            "`{}` must keep its host in {region} until ten seconds after the end of `maintain`; wait, or run `baton agent remove {}` if that host is off",
+            service.name,
             quoted(agent)
-        ),
-        Some(_) => return Ok(()),
-    };
-    Err(Rejection::Refused(format!(
-        "`{name}` is being restarted in {side}, so that side must keep its host; {advice}"
-    )))
+        ))),
+        None => Ok(()),
+    }
 }
 
 impl State {
@@ -145,7 +152,17 @@ impl State {
                 "the primary of `{name}` is in {writer}, so that side cannot be removed; move the service first"
             ));
         }
-        require_restarted_side(&service, new.managed.as_deref())?;
+        // The restart would go on with the next host, while this one may still be stopped.
+        if let Some(turn) = service.record.open_restart().and_then(|restart| restart.turn.as_ref())
+            && lost_side(&service, &turn.side, new.managed.as_deref()).is_some()
+        {
+            return refuse(format!(
+                "`{name}` is being restarted in {}, so that side must keep its host; wait, or run `{}` first",
+                turn.side,
+                Next::CancelRestart(name)
+            ));
+        }
+        require_maintained_side(&service, new.managed.as_deref())?;
         if Topology::of(new).is_some_and(|new| {
             (new == Topology::ActiveActive) != (service.topology == Topology::ActiveActive)
         }) {
@@ -210,6 +227,7 @@ impl State {
                 "service `{name}` cannot be deleted while {run} changes it; run `baton service pause {name}`, and wait for the run's end"
             )));
         }
+        self.records().managed(name).map_or(Ok(()), |service| require_maintained_side(&service, None))?;
         let mut unleased = service.clone();
         unleased.lease_ms = None;
         self.records().check_lease_change(name, Some(&unleased))?;
