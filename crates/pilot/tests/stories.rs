@@ -306,12 +306,10 @@ fn a_fallback_replaces_a_closed_primary_that_is_back_without_its_agent() {
 }
 
 #[test]
-fn new_leaders_add_nothing_to_the_loss_of_a_fallback() {
+fn a_new_leader_and_a_new_keeper_add_nothing_to_the_loss_of_a_fallback() {
     let mut world = delayed_fallback();
-    for _ in 0..8 {
-        world.wait(10_000);
-        world.elect();
-    }
+    world.wait(60_000);
+    assert!(world.strike(Fault::KillKeeper(0)) && world.strike(Fault::NewLeader));
     world.strike(Fault::Repair(0));
     world.wait(20_000);
     assert!(world.commits(0), "{:?}", world.decisions);
