@@ -1,6 +1,7 @@
 """Follows `cluster/clients.md` with PgBouncer and HAProxy."""
 
 import signal
+import socket
 import subprocess
 
 from lab import pooler, postgres
@@ -127,6 +128,29 @@ def failovers(shop: PooledShop) -> None:
         fault()
         shop.await_whole()
         shop.bench.await_writes()
+
+
+@group.trial(suite=Suite.CI)
+def login_during_a_reset(shop: PooledShop) -> None:
+    """A client sends its password while Baton ends the connections to a primary that has crashed."""
+
+    def frame(body: bytes) -> bytes:
+        return (len(body) + 4).to_bytes(4) + body
+
+    config, log, login = ROOT / "pooler-west.ini", ROOT / "pooler-west.log", f"{shop.second.login} password=secret"
+    users = write_file("west-users", '"postgres" "secret"\n')
+    config.write_text(f"{config.read_text()}auth_type = plain\nauth_file = {users}\n")
+    shop.second.tell("RELOAD")
+    run("psql", "-X", login, "-c", "SELECT 1")
+    with socket.create_connection((shop.west.host, pooler.PORT)) as client:
+        client.sendall(frame(b"\0\3\0\0user\0postgres\0database\0shop\0\0"))
+        assert client.recv(1) == b"R"
+        seen = len(log.read_text())
+        shop.primary.kill()
+        wait_for("the reset", lambda: "'shop' command issued" in log.read_text()[seen:], interval_s=0.01)
+        client.sendall(b"p" + frame(b"secret\0"))
+        wait_for("a write through that pooler", lambda: run("psql", "-X", login, "-c", "INSERT INTO writes VALUES ('after')"))
+    shop.await_whole()
 
 
 @group.trial(needs=("haproxy", "socat"))

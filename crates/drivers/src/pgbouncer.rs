@@ -1,6 +1,6 @@
 //! Holds the clients of a PgBouncer during a planned move, and points it at the primary.
 //!
-//! `PAUSE` has no timeout, and `KILL` holds a database too. So both come after a record, and after a timer in a process of its own.
+//! `PAUSE` and `DISABLE` have no timeout, and `KILL` holds a database too. So they come after a record, and after a timer in a process of its own.
 
 mod console;
 mod included;
@@ -22,6 +22,8 @@ use crate::runtime::holds_within;
 const HOLD_TIMEOUT: Duration = Duration::from_secs(15);
 /// For how long the timer tries to reach a pooler that hangs.
 const RELEASE_TIMEOUT: Duration = Duration::from_mins(10);
+/// A client that needs longer for its login must not hold up a failover.
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(1);
 const MAX_FAILURE_CHARS: usize = 400;
 
 /// A failure is an output, because the timer of a verb that fails would be ended with it.
@@ -65,8 +67,26 @@ fn begin_hold(values: &Values, record: &mut Record, databases: Vec<String>) -> R
     record.save()
 }
 
+/// `KILL` frees the pool of a client that is just logging in, and PgBouncer crashes when that client goes on.
+fn kill(console: &Console<'_>, record: &mut Record, names: &[String]) -> Result<()> {
+    record.disabled.iter().try_for_each(|name| console.act("DISABLE", name))?;
+    holds_within(LOGIN_TIMEOUT, || Ok(!console.has_logins(names)?))?;
+    names.iter().try_for_each(|name| console.act("KILL", name))?;
+    enable(console, record)
+}
+
+fn enable(console: &Console<'_>, record: &mut Record) -> Result<()> {
+    for database in console.databases(&Vec::from_iter(record.disabled.clone()))? {
+        console.act("ENABLE", &database.name)?;
+    }
+    record.disabled.clear();
+    Ok(())
+}
+
 fn release(console: &Console<'_>, record: &mut Record) -> Result<()> {
-    if record.timer.take().is_some() {
+    if record.timer.is_some() {
+        enable(console, record)?;
+        record.timer = None;
         let paused = console
             .databases(&Vec::from_iter(std::mem::take(&mut record.held)))?
             .into_iter()
@@ -114,8 +134,10 @@ fn redirect(values: &Values, console: &Console<'_>, record: &mut Record, names: 
     let reset = Vec::from_iter(databases.iter().filter(must_reset).map(|one| one.name.clone()));
     values.get("since").clone_into(&mut record.since);
     if !reset.is_empty() {
+        let enabled = databases.iter().filter(|one| !one.is_disabled && reset.contains(&one.name));
+        record.disabled.extend(enabled.map(|one| one.name.clone()));
         begin_hold(values, record, reset.clone())?;
-        reset.iter().try_for_each(|name| console.act("KILL", name))?;
+        kill(console, record, &reset)?;
     }
     let stray = |all: &[Database]| {
         names.iter().find(|name| !all.iter().any(|one| one.name == **name && one.server == primary))

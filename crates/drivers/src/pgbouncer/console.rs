@@ -31,6 +31,7 @@ pub(super) struct Database {
     /// `HOST:PORT`.
     pub(super) server: String,
     pub(super) is_paused: bool,
+    pub(super) is_disabled: bool,
     /// A client in session mode keeps its connection, so a pause would not end.
     pub(super) has_sessions: bool,
     /// It has a connection that its server has accepted.
@@ -99,6 +100,14 @@ impl<'a> Console<'a> {
         self.ask(&format!("SET {LOGIN_RETRY} = {}", escape_literal(&usual))).and(waited).map(drop)
     }
 
+    /// Whether a client has named one of these databases, and has not finished its login.
+    pub(super) fn has_logins(&self, names: &[String]) -> Result<bool> {
+        let is_login = |socket: &Fields| {
+            socket.get("state") == "cl_login" && names.iter().any(|name| name == socket.get("database"))
+        };
+        Ok(self.ask("SHOW SOCKETS")?.iter().any(is_login))
+    }
+
     fn setting(&self, name: &str) -> Result<String> {
         let found = self.ask("SHOW CONFIG")?.into_iter().find(|row| row.get("key") == name);
         found
@@ -120,6 +129,7 @@ impl<'a> Console<'a> {
             Some(Database {
                 server: format!("{}:{}", row.get("host"), row.get("port")),
                 is_paused: row.get("paused") == "1",
+                is_disabled: row.get("disabled") == "1",
                 has_sessions: own.is_empty() && mode == "session" || own.iter().any(is_session),
                 is_connected: own.iter().any(is_connected),
                 is_stalled: own.iter().any(|pool| {

@@ -21,6 +21,8 @@ pub(super) struct Record {
     pub(super) hold: String,
     /// The databases that Baton may have paused.
     pub(super) held: BTreeSet<String>,
+    /// The databases that Baton may have closed for new clients.
+    pub(super) disabled: BTreeSet<String>,
     /// The process that releases them, until they are released.
     pub(super) timer: Option<u32>,
     /// When the primary began to serve, as of the last order.
