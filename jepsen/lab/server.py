@@ -68,7 +68,8 @@ class Server(ABC):
 
     def kill(self) -> None:
         send(self.pids()[:1], signal.SIGSTOP)
-        send(self.pids(), signal.SIGKILL)
+        send(killed := self.pids(), signal.SIGKILL)
+        wait_for("the end of the server", lambda: set(killed).isdisjoint(self.pids()), interval_s=0.02)
 
     def use_disk(self) -> None:
         """Makes the server notice a full disk."""
