@@ -70,6 +70,22 @@ def restarts_and_is_lost(store: Store[Redis]) -> None:
     assert not PAGES.exists(), PAGES.read_text()
 
 
+def crashes_with_its_last_position(losses_ms: list[int], store: Store[Redis]) -> None:
+    """Its files have all that Baton has seen. They may lack later writes."""
+    store.manage()
+    with store.client.turn, frozen(*(store.world.processes["agent", region].pid for region in ("east", "west"))):
+        store.east.ask("SAVE")
+        store.east.kill()
+        store.east.by_hand("start")
+    store.await_whole()
+    assert [one["loss_ms"] for one in store.cluster.json("run", "show", "shop-move-1").get("promotions", [])] == losses_ms
+
+
+group.add("crashes-with-an-append-only-file", partial(crashes_with_its_last_position, [3000]), with_redis())
+group.add("crashes-after-a-snapshot", partial(crashes_with_its_last_position, [3000]), with_redis("save ''"))
+group.add("crashes-with-appendfsync-always", partial(crashes_with_its_last_position, []), with_redis(f"{DURABLE}\nappendfsync always"))
+
+
 @group.trial(with_redis())
 def empty_copy_is_not_promoted(store: Store[Redis]) -> None:
     store.manage()

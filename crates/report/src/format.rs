@@ -23,7 +23,7 @@ pub fn percentiles(p50_ms: u64, p90_ms: u64) -> String {
 
 /// Where a run has moved a dataset, and what it lost.
 pub fn format_promotion(promotion: &Promotion) -> String {
-    let Promotion { data, from, to, loss_ms, objective_ms, loss_if_writing_ms } = promotion;
+    let Promotion { data, from, loss_ms, objective_ms, loss_if_writing_ms, .. } = promotion;
     let loss = match *loss_ms {
         None => "the loss is unknown".to_owned(),
         Some(0) => "lost nothing".to_owned(),
@@ -42,7 +42,12 @@ pub fn format_promotion(promotion: &Promotion) -> String {
         None if loss_ms.is_some() => format!("; more if {from} kept writing, because no fence was confirmed"),
         _ => String::new(),
     };
-    format!("{data} moved from {from} to {to}, {loss}{}{more}", verdict(*loss_ms))
+    format!("{data} {}, {loss}{}{more}", format_way(promotion), verdict(*loss_ms))
+}
+
+/// Where a promotion has taken its data. A primary that restarts is promoted in its own region.
+pub fn format_way(Promotion { from, to, .. }: &Promotion) -> String {
+    if from == to { format!("stayed in {to}") } else { format!("moved from {from} to {to}") }
 }
 
 /// Makes foreign text safe for one line: replaces characters that could control the terminal by a dot.

@@ -2,15 +2,16 @@
 
 use baton_client::view::Promotion;
 use baton_plan::duration::describe;
+use baton_report::format::format_way;
 use maud::{Markup, html};
 
 use crate::badge::Badge;
 
 /// Both bounds of the loss, each compared with the objective.
 pub(super) fn render(promotion: &Promotion) -> Markup {
-    let Promotion { data, from, to, loss_ms, objective_ms, loss_if_writing_ms } = promotion;
+    let Promotion { data, from, loss_ms, objective_ms, loss_if_writing_ms, .. } = promotion;
     html! {
-        p { b { (data) } " moved from " (from) " to " (to) ". Data loss: " (render_loss(*loss_ms, *objective_ms)) }
+        p { b { (data) } " " (format_way(promotion)) ". Data loss: " (render_loss(*loss_ms, *objective_ms)) }
         @if loss_if_writing_ms > loss_ms {
             p { "If " (from) " kept writing until its fence: " (render_loss(*loss_if_writing_ms, *objective_ms)) }
         } @else if loss_if_writing_ms.is_none() {

@@ -25,9 +25,10 @@ local function parse(text)
   }
 end
 
+local run_id, kept_text = kept:match("^(%S+) (.+)$")
+
 -- A client may flush the key, and the server may evict it. The agent's copy counts if the server has not lost data since.
 local function find_mark()
-  local run_id, kept_text = kept:match("^(%S+) (.+)$")
   local stored, copy = parse(redis.call("GET", key) or ""), parse(kept_text or "")
   local is_continued = copy and (is_primary and run_id == field("run_id") or is_linked and copy.replid == replid)
   if is_continued and (not stored or stored.position < copy.position) then
@@ -41,7 +42,7 @@ local position = mark.position
 if mark.replid == replid then
   position = position + math.max(0, math.min(offset - mark.offset, STEP - 2))
 elseif mark.writer == region and field("aof_enabled") == "1" then
-  -- The append-only file also has the writes after the last step.
+  -- The append-only file also has writes after the last step. They cannot be counted, so it must not look older than a copy.
   position = position + STEP - 1
 end
 
@@ -64,4 +65,8 @@ if is_primary then
   end
 end
 
-return {is_primary and 1 or 0, is_linked and 1 or 0, mark.lineage, position, mark.committed, field("run_id") .. " " .. mark.text}
+-- The agent's copy names the former process until this one has a role again.
+local has_restarted = not is_primary and mark.writer == region and run_id ~= field("run_id")
+local to_keep = has_restarted and kept or field("run_id") .. " " .. mark.text
+
+return {is_primary and 1 or 0, is_linked and 1 or 0, has_restarted and 1 or 0, mark.lineage, position, mark.committed, to_keep}

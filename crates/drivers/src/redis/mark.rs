@@ -13,6 +13,8 @@ pub(super) const KEY: &str = "baton:lineage";
 pub(super) struct Mark {
     pub(super) is_primary: bool,
     pub(super) follows: bool,
+    /// It was the primary, and has loaded its data from its files since.
+    pub(super) has_restarted: bool,
     pub(super) lineage: String,
     pub(super) position: u64,
     pub(super) committed: u64,
@@ -33,11 +35,18 @@ impl Mark {
         let kept = files::read(&file)?.unwrap_or_default();
         let arguments =
             [side.values.get("region"), kept.trim(), &lineage::new_id(), &is_promotion.to_string()];
-        let (is_primary, follows, lineage, position, committed, to_keep): (_, _, _, _, _, String) =
-            session.ask(&[["EVAL", include_str!("mark.lua"), "1", KEY], arguments].concat())?;
+        let (is_primary, follows, has_restarted, lineage, position, committed, to_keep): (
+            _,
+            _,
+            _,
+            _,
+            _,
+            _,
+            String,
+        ) = session.ask(&[["EVAL", include_str!("mark.lua"), "1", KEY], arguments].concat())?;
         if to_keep.trim() != kept.trim() {
             files::write_mark(&file, &to_keep);
         }
-        Ok(Mark { is_primary, follows, lineage, position, committed })
+        Ok(Mark { is_primary, follows, has_restarted, lineage, position, committed })
     }
 }

@@ -37,11 +37,17 @@ fn of_running(side: &Side) -> Result<Outputs> {
                 .ask::<Vec<String>>(&["CONFIG", "GET", "tls-replication"])?
                 .pop()
                 .is_some_and(|value| value == "yes"));
-    Ok(vec![
+    let is_set = |name: &str, value: &str| side.directives.get(name).eq_ignore_ascii_case(value);
+    // With `everysec`, even the crash of the process loses writes, because Redis postpones them during a sync.
+    let may_lack_writes =
+        mark.has_restarted && !(is_set("appendonly", "yes") && is_set("appendfsync", "always"));
+    let mut outputs = vec![
         ("role", if mark.is_primary { "primary" } else { "standby" }.to_owned()),
         ("lineage", mark.lineage),
         ("position", mark.position.to_string()),
         ("follows", follows.to_string()),
         ("committed", mark.committed.to_string()),
-    ])
+    ];
+    outputs.extend(may_lack_writes.then(|| ("rescuable", "most".to_owned())));
+    Ok(outputs)
 }

@@ -235,7 +235,9 @@ impl Event {
                 };
                 let missed = objective_ms.filter(|objective_ms| *loss_ms > Some(*objective_ms));
                 let missed = missed.map(|ms| format!(", more than the objective of {}", format(ms)));
-                format!("the home of {data} moved from {from} to {to}; {loss}{}", missed.unwrap_or_default())
+                let way =
+                    if from == to { format!("stayed in {to}") } else { format!("moved from {from} to {to}") };
+                format!("the home of {data} {way}; {loss}{}", missed.unwrap_or_default())
             }
             Event::ObjectiveMissed { objective_ms } => {
                 format!("the recovery is not over within its objective of {}", format(*objective_ms))

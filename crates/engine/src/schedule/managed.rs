@@ -84,11 +84,10 @@ impl Transition<'_> {
     /// Puts the loss into the timeline before it happens. True if it covers commits that other sides have.
     fn announce_loss(&mut self, name: &str, task: &Task) -> bool {
         let service = self.records().managed(name);
-        let loss_ms = service.as_ref().and_then(|service| service.loss_ms(&task.side));
-        let shortfall = service
-            .as_ref()
-            .filter(|_| loss_ms != Some(0))
-            .and_then(|service| service.rescue_shortfall(task));
+        let loss_ms = service.as_ref().and_then(|service| service.promotion_loss_ms(&task.side));
+        let lacks_writes = service.as_ref().and_then(|service| service.loss_ms(&task.side)) != Some(0);
+        let shortfall =
+            service.as_ref().filter(|_| lacks_writes).and_then(|service| service.rescue_shortfall(task));
         let fallbacks = service.as_ref().map(|service| service.fallbacks(task)).unwrap_or_default();
         let further =
             service.map(|service| service.further_losses(&task.from, &task.side)).unwrap_or_default();
@@ -110,7 +109,7 @@ impl Transition<'_> {
             record.announce_loss(&run, loss_ms, further);
             record.set_fallbacks(fallbacks);
         });
-        task.acceptance.is_some() || task.from == task.side && loss_ms != Some(0)
+        task.acceptance.is_some() || task.from == task.side && lacks_writes
     }
 
     /// Fails a step whose outcome is unknown, because `status` will tell. An attempt that may still act stays with its agent.

@@ -6,7 +6,7 @@ use baton_lease::MARGIN_MS;
 use baton_plan::managed::Job;
 
 use super::{ManagedService, Obstacle};
-use crate::managed::{Role, Task};
+use crate::managed::{Rescuable, Role, Task, UNFLUSHED_MS};
 
 impl<'a> ManagedService<'a> {
     /// The time of writes that a move to this side would lose at most, if the writer were fenced now.
@@ -39,6 +39,19 @@ impl<'a> ManagedService<'a> {
         let idle = self.record.sides.get(writer)?.idle.filter(|_| self.role(writer).is_some());
         let ends = [closed.or(stopped).unwrap_or(self.now)].into_iter().chain(idle);
         ends.filter_map(|end| self.record.loss_ms(region, end)).min()
+    }
+
+    /// The time of writes that a crash loses at most, if the server acknowledges them before it flushes them.
+    pub(super) fn unflushed_ms(&self) -> u64 {
+        self.file.interval_ms + UNFLUSHED_MS
+    }
+
+    /// The loss that a promotion announces. A writer that has started from its files may lack more than its position shows.
+    pub(crate) fn promotion_loss_ms(&self, region: &str) -> Option<u64> {
+        let status = self.record.sides.get(region).and_then(|side| side.status.as_ref());
+        let may_lack_writes = self.rules.keeps_whole_losses()
+            && status.is_some_and(|own| own.role == Role::Standby && own.rescuable == Rescuable::Most);
+        Some(self.loss_ms(region)?.max(if may_lack_writes { self.unflushed_ms() } else { 0 }))
     }
 
     /// Whether a copy could take over within the objective if the open promotion of another one had no effect.

@@ -3,9 +3,7 @@
 use baton_plan::managed::Job;
 
 use super::ManagedService;
-use crate::managed::{
-    EndedTask, Relation, Rescuable, Role, Task, Transfer, UNFLUSHED_MS, describe_shortfall,
-};
+use crate::managed::{EndedTask, Relation, Rescuable, Role, Task, Transfer, describe_shortfall};
 
 /// The lease of an agent outlasts its host. Without its keeper, only an answer this recent shows that the host lives.
 const ALIVE_MS: u64 = 2500;
@@ -18,7 +16,7 @@ impl ManagedService<'_> {
         self.file.rescue.as_ref().filter(|_| self.file.is_automatic)?;
         match self.record.history.rescuable {
             Rescuable::All => Some(0),
-            Rescuable::Most => Some(self.file.interval_ms + UNFLUSHED_MS),
+            Rescuable::Most => Some(self.unflushed_ms()),
             Rescuable::None => None,
         }
     }
