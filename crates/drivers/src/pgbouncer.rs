@@ -22,8 +22,6 @@ use crate::runtime::holds_within;
 const HOLD_TIMEOUT: Duration = Duration::from_secs(15);
 /// For how long the timer tries to reach a pooler that hangs.
 const RELEASE_TIMEOUT: Duration = Duration::from_mins(10);
-/// A client that needs longer for its login must not hold up a failover.
-const LOGIN_TIMEOUT: Duration = Duration::from_secs(1);
 const MAX_FAILURE_CHARS: usize = 400;
 
 /// A failure is an output, because the timer of a verb that fails would be ended with it.
@@ -67,32 +65,21 @@ fn begin_hold(values: &Values, record: &mut Record, databases: Vec<String>) -> R
     record.save()
 }
 
-/// `KILL` frees the pool of a client that is just logging in, and PgBouncer crashes when that client goes on.
-fn kill(console: &Console<'_>, record: &mut Record, names: &[String]) -> Result<()> {
-    record.disabled.iter().try_for_each(|name| console.act("DISABLE", name))?;
-    holds_within(LOGIN_TIMEOUT, || Ok(!console.has_logins(names)?))?;
-    names.iter().try_for_each(|name| console.act("KILL", name))?;
-    enable(console, record)
-}
-
-fn enable(console: &Console<'_>, record: &mut Record) -> Result<()> {
-    for database in console.databases(&Vec::from_iter(record.disabled.clone()))? {
-        console.act("ENABLE", &database.name)?;
-    }
-    record.disabled.clear();
-    Ok(())
-}
-
 fn release(console: &Console<'_>, record: &mut Record) -> Result<()> {
     if record.timer.is_some() {
-        enable(console, record)?;
+        // `KILL` frees the pool of a client that is logging in. PgBouncer crashes if it admits that client afterwards.
+        if !record.disabled.is_empty() {
+            console.end_logins()?;
+        }
         record.timer = None;
-        let paused = console
-            .databases(&Vec::from_iter(std::mem::take(&mut record.held)))?
-            .into_iter()
-            .filter(|one| one.is_paused);
-        for database in paused {
-            console.act("RESUME", &database.name)?;
+        let (held, disabled) = (std::mem::take(&mut record.held), std::mem::take(&mut record.disabled));
+        for database in console.databases(&Vec::from_iter(held))? {
+            if disabled.contains(&database.name) {
+                console.act("ENABLE", &database.name)?;
+            }
+            if database.is_paused {
+                console.act("RESUME", &database.name)?;
+            }
         }
     }
     record.save()
@@ -137,7 +124,8 @@ fn redirect(values: &Values, console: &Console<'_>, record: &mut Record, names: 
         let enabled = databases.iter().filter(|one| !one.is_disabled && reset.contains(&one.name));
         record.disabled.extend(enabled.map(|one| one.name.clone()));
         begin_hold(values, record, reset.clone())?;
-        kill(console, record, &reset)?;
+        record.disabled.iter().try_for_each(|name| console.act("DISABLE", name))?;
+        reset.iter().try_for_each(|name| console.act("KILL", name))?;
     }
     let stray = |all: &[Database]| {
         names.iter().find(|name| !all.iter().any(|one| one.name == **name && one.server == primary))

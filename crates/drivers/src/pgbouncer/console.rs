@@ -18,8 +18,10 @@ use crate::runtime::{block_on, holds_within};
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 /// A pause goes on without its caller, who tells the leader meanwhile that the pooler lives.
 const PAUSE_TIMEOUT: Duration = Duration::from_millis(700);
-const LOGIN_RETRY: &str = "server_login_retry";
-const RETRY_TIMEOUT: Duration = Duration::from_millis(500);
+/// A client that needs longer for its login must not hold up a failover.
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(1);
+/// PgBouncer checks its timeouts three times a second.
+const SETTING_DELAY: Duration = Duration::from_millis(500);
 
 pub(super) struct Console<'a> {
     socket: &'a str,
@@ -91,21 +93,38 @@ impl<'a> Console<'a> {
         if is_flowing()? {
             return Ok(());
         }
+        self.lower_until("server_login_retry", Duration::from_millis(100), is_flowing)
+    }
+
+    /// Waits for the logins that are under way now, and then lets PgBouncer drop the slow ones.
+    pub(super) fn end_logins(&self) -> Result<()> {
+        let earlier = self.logins()?;
+        let have_ended = || anyhow::Ok(earlier.is_empty() || self.logins()?.is_disjoint(&earlier));
+        if holds_within(LOGIN_TIMEOUT, have_ended)? {
+            return Ok(());
+        }
+        self.lower_until("client_login_timeout", LOGIN_TIMEOUT, have_ended)
+    }
+
+    /// The clients that have a pool, and have not finished their login. A freed pool may show the name of any database.
+    fn logins(&self) -> Result<BTreeSet<[String; 4]>> {
+        let sockets = self.ask("SHOW SOCKETS")?;
+        let logins =
+            sockets.iter().filter(|one| one.get("state") == "cl_login" && one.get("database") != "(nodb)");
+        Ok(logins
+            .map(|one| ["ptr", "addr", "port", "connect_time"].map(|name| one.get(name).to_owned()))
+            .collect())
+    }
+
+    /// Gives a setting a short time, until PgBouncer has acted on it.
+    fn lower_until(&self, name: &str, time: Duration, is_done: impl FnMut() -> Result<bool>) -> Result<()> {
         // Another service must not take the short value for the usual one.
         let turn = std::fs::File::open(self.socket)?;
         turn.lock()?;
-        let usual = self.setting(LOGIN_RETRY)?;
-        self.ask(&format!("SET {LOGIN_RETRY} = '0.1'"))?;
-        let waited = holds_within(RETRY_TIMEOUT, is_flowing);
-        self.ask(&format!("SET {LOGIN_RETRY} = {}", escape_literal(&usual))).and(waited).map(drop)
-    }
-
-    /// Whether a client has named one of these databases, and has not finished its login.
-    pub(super) fn has_logins(&self, names: &[String]) -> Result<bool> {
-        let is_login = |socket: &Fields| {
-            socket.get("state") == "cl_login" && names.iter().any(|name| name == socket.get("database"))
-        };
-        Ok(self.ask("SHOW SOCKETS")?.iter().any(is_login))
+        let usual = self.setting(name)?;
+        self.ask(&format!("SET {name} = '{}'", time.as_secs_f32()))?;
+        let waited = holds_within(SETTING_DELAY, is_done);
+        self.ask(&format!("SET {name} = {}", escape_literal(&usual))).and(waited).map(drop)
     }
 
     fn setting(&self, name: &str) -> Result<String> {
