@@ -3,6 +3,7 @@
 import signal
 import socket
 import subprocess
+from contextlib import ExitStack, suppress
 
 from lab import pooler, postgres
 from lab.pooler import PgBench, PgBouncer
@@ -132,24 +133,42 @@ def failovers(shop: PooledShop) -> None:
 
 @group.trial(suite=Suite.CI)
 def login_during_a_reset(shop: PooledShop) -> None:
-    """A client sends its password while Baton ends the connections to a primary that has crashed."""
+    """Baton ends the connections to a primary that has crashed. One client sends its password meanwhile, and a slow one afterwards."""
 
     def frame(body: bytes) -> bytes:
         return (len(body) + 4).to_bytes(4) + body
 
     config, log, login = ROOT / "pooler-west.ini", ROOT / "pooler-west.log", f"{shop.second.login} password=secret"
     users = write_file("west-users", '"postgres" "secret"\n')
-    config.write_text(f"{config.read_text()}auth_type = plain\nauth_file = {users}\n")
+    config.write_text(f"{config.read_text()}auth_type = plain\nauth_file = {users}\nclient_login_timeout = 3600\n")
     shop.second.tell("RELOAD")
     run("psql", "-X", login, "-c", "SELECT 1")
-    with socket.create_connection((shop.west.host, pooler.PORT)) as client:
+    clients = {command: socket.create_connection((shop.west.host, pooler.PORT)) for command in ("KILL", "RESUME")}
+    for client in clients.values():
         client.sendall(frame(b"\0\3\0\0user\0postgres\0database\0shop\0\0"))
         assert client.recv(1) == b"R"
-        seen = len(log.read_text())
-        shop.primary.kill()
-        wait_for("the reset", lambda: "'shop' command issued" in log.read_text()[seen:], interval_s=0.01)
-        client.sendall(b"p" + frame(b"secret\0"))
-        wait_for("a write through that pooler", lambda: run("psql", "-X", login, "-c", "INSERT INTO writes VALUES ('after')"))
+    seen = len(log.read_text())
+    shop.primary.kill()
+    for command, client in clients.items():
+        wait_for(command, lambda: f"{command} 'shop' command issued" in log.read_text()[seen:], interval_s=0.01)
+        with suppress(ConnectionError):
+            client.sendall(b"p" + frame(b"secret\0"))
+    wait_for("a write through that pooler", lambda: run("psql", "-X", login, "-c", "INSERT INTO writes VALUES ('after')"))
+    assert "closing because: client_login_timeout" in log.read_text() and "client_login_timeout\nvalue|3600" in shop.second.tell("SHOW CONFIG")
+    shop.await_whole()
+
+
+@group.trial()
+def agent_freezes_in_a_promotion(shop: PooledShop) -> None:
+    """The promotion goes on, and nobody reports its result."""
+    with ExitStack() as silence:
+        with frozen(shop.west.process("startup")):
+            shop.world.power_off("east")
+            wait_for("the promotion", lambda: (shop.west.data / "promote").exists())
+            silence.enter_context(frozen(shop.world.processes["agent", "west"].pid))
+        shop.bench.await_writes()
+    shop.swap()
+    shop.boot("east")
     shop.await_whole()
 
 

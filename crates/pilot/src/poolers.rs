@@ -4,6 +4,7 @@ use baton_engine::managed::{PoolerState, Role};
 use baton_engine::{Stamp, State};
 use baton_lease::Ports;
 
+use crate::canary::Results;
 use crate::concern::{Concern, concern};
 use crate::facts::Facts;
 use crate::problems::show;
@@ -17,8 +18,8 @@ pub enum PoolerOrder {
     Point {
         /// The region of the writer.
         region: String,
-        /// When its server last began to serve.
-        since_ms: u64,
+        /// When its server last began to serve. `None` until `status` has shown its promotion.
+        since_ms: Option<u64>,
     },
 }
 
@@ -32,8 +33,12 @@ pub fn pooler_order(state: &State, name: &str, now: Stamp) -> Option<PoolerOrder
     let ((lease, place), side) = (service.lease_of(writer)?, service.record.sides.get(writer)?);
     let is_primary =
         side.is_current() && side.status.as_ref().is_some_and(|status| status.role == Role::Primary);
-    let serves = is_primary && matches!(lease.health(place), Ports::Serving | Ports::Unwatched);
-    serves.then(|| PoolerOrder::Point { region: writer.to_owned(), since_ms: side.restarted_ms })
+    // The agent of the writer may have fallen silent during the promotion.
+    let takes_writes =
+        is_primary || service.record.is_promoting() && Results::of(state, name)?.succeeds_on(writer);
+    let since_ms = is_primary.then_some(side.restarted_ms);
+    (takes_writes && matches!(lease.health(place), Ports::Serving | Ports::Unwatched))
+        .then(|| PoolerOrder::Point { region: writer.to_owned(), since_ms })
 }
 
 pub(crate) fn concerns(facts: &Facts<'_>) -> Vec<Concern> {

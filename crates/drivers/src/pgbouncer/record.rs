@@ -16,16 +16,17 @@ use crate::runtime::holds_within;
 const LOCK_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
 pub(super) struct Record {
     /// The id of the last hold.
     pub(super) hold: String,
     /// The databases that Baton may have paused.
     pub(super) held: BTreeSet<String>,
-    /// The databases that Baton may have closed for new clients.
+    /// Those of them that Baton may have closed for new clients.
     pub(super) disabled: BTreeSet<String>,
     /// The process that releases them, until they are released.
     pub(super) timer: Option<u32>,
-    /// When the primary began to serve, as of the last order.
+    /// When the primary began to serve, as of the last order. Empty if that was not known.
     pub(super) since: String,
     #[serde(skip)]
     file: Option<File>,

@@ -93,7 +93,7 @@ fn query(service: &ManagedService<'_>, pooler: &Pooler, order: &PoolerOrder) -> 
                 ("primary-host", host.to_owned()),
                 ("primary-port", port.to_string()),
                 ("servers", sides.join(",")),
-                ("since", since_ms.to_string()),
+                ("since", since_ms.map(|ms| ms.to_string()).unwrap_or_default()),
             ]);
             "point"
         }
