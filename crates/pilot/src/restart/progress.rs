@@ -57,6 +57,7 @@ fn describe(facts: &Facts<'_>) -> Option<String> {
 pub(crate) fn concern_of(facts: &Facts<'_>) -> Option<Concern> {
     let (name, restart) = (facts.service.name, facts.service.record.restart.as_ref()?);
     match restart.end {
+        _ if facts.service.record.unreleased.is_some() => None,
         None => Some(concern(false, describe(facts)?, show(facts))),
         Some(RestartEnd::Stopped(_)) => {
             let flag = if restart.maintains { " --maintain" } else { "" };

@@ -39,7 +39,7 @@ fn require_maintained_side(service: &ManagedService<'_>, new: Option<&Managed>) 
         .and_then(|region| lost_side(service, region, new))
     {
         Some(ManagedSide { region, agent, .. }) => Err(Rejection::Refused(format!(
-            "`{}` must keep its host in {region} until ten seconds after the end of `maintain`; wait, or run `baton agent remove {}` if that host is off",
+            "`{}` must keep its host in {region} until ten seconds after the end of `maintain`; wait, or run `baton agent remove {} --reason \"…\"` if that host is off",
             service.name,
             quoted(agent)
         ))),
