@@ -77,7 +77,8 @@ def crashes_with_its_last_position(losses_ms: list[int], store: Store[Redis]) ->
         store.east.ask("SAVE")
         store.east.kill()
         store.east.by_hand("start")
-    store.await_whole()
+    wait_for("the promotion", lambda: store.cluster.baton("run", "show", "shop-move-1"))
+    store.cluster.finish("shop-move-1")
     assert [one["loss_ms"] for one in store.cluster.json("run", "show", "shop-move-1").get("promotions", [])] == losses_ms
 
 
