@@ -154,7 +154,10 @@ def login_during_a_reset(shop: PooledShop) -> None:
         with suppress(ConnectionError):
             client.sendall(b"p" + frame(b"secret\0"))
     wait_for("a write through that pooler", lambda: run("psql", "-X", login, "-c", "INSERT INTO writes VALUES ('after')"))
-    assert "closing because: client_login_timeout" in log.read_text() and "client_login_timeout\nvalue|3600" in shop.second.tell("SHOW CONFIG")
+    usual = "client_login_timeout\nvalue|3600"
+    assert "closing because: client_login_timeout" in log.read_text() and usual in shop.second.tell("SHOW CONFIG")
+    shop.second.tell("SET client_login_timeout = '1.001'")
+    wait_for("the end of a short timeout that a killed verb has left", lambda: usual in shop.second.tell("SHOW CONFIG"))
     shop.await_whole()
 
 

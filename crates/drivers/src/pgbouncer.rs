@@ -104,7 +104,8 @@ fn point(values: &Values) -> Result<()> {
     let console = Console::enter(values)?;
     let mut record = Record::lock(values)?;
     let pointed = names.and_then(|names| redirect(values, &console, &mut record, &names).map(|()| names));
-    console.retry_logins(&release(&console, &mut record).and(pointed)?)
+    console.retry_logins(&release(&console, &mut record).and(pointed)?)?;
+    console.restore_settings()
 }
 
 fn redirect(values: &Values, console: &Console<'_>, record: &mut Record, names: &[String]) -> Result<()> {

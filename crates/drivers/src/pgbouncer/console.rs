@@ -1,6 +1,7 @@
 //! The administrative console of PgBouncer.
 
 use std::collections::BTreeSet;
+use std::fs::File;
 use std::os::unix::fs::MetadataExt;
 use std::time::Duration;
 
@@ -20,6 +21,9 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 const PAUSE_TIMEOUT: Duration = Duration::from_millis(700);
 /// A client that needs longer for its login must not hold up a failover.
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(1);
+/// Settings that Baton lowers for a moment. The odd values show that a verb was killed in that moment.
+const SHORT_RETRY: (&str, &str) = ("server_login_retry", "0.101");
+const SHORT_LOGIN: (&str, &str) = ("client_login_timeout", "1.001");
 /// PgBouncer checks its timeouts three times a second.
 const SETTING_DELAY: Duration = Duration::from_millis(500);
 
@@ -93,7 +97,7 @@ impl<'a> Console<'a> {
         if is_flowing()? {
             return Ok(());
         }
-        self.lower_until("server_login_retry", Duration::from_millis(100), is_flowing)
+        self.lower_until(SHORT_RETRY, is_flowing)
     }
 
     /// Waits for the logins that are under way now, and then lets PgBouncer drop the slow ones.
@@ -103,7 +107,7 @@ impl<'a> Console<'a> {
         if holds_within(LOGIN_TIMEOUT, have_ended)? {
             return Ok(());
         }
-        self.lower_until("client_login_timeout", LOGIN_TIMEOUT, have_ended)
+        self.lower_until(SHORT_LOGIN, have_ended)
     }
 
     /// The clients that have a pool, and have not finished their login. A freed pool may show the name of any database.
@@ -116,13 +120,32 @@ impl<'a> Console<'a> {
             .collect())
     }
 
-    /// Gives a setting a short time, until PgBouncer has acted on it.
-    fn lower_until(&self, name: &str, time: Duration, is_done: impl FnMut() -> Result<bool>) -> Result<()> {
-        // Another service must not take the short value for the usual one.
-        let turn = std::fs::File::open(self.socket)?;
+    /// Lets PgBouncer read its settings again, if a verb has left one of them lowered.
+    pub(super) fn restore_settings(&self) -> Result<()> {
+        let is_short =
+            |row: &Fields| [SHORT_RETRY, SHORT_LOGIN].contains(&(row.get("key"), row.get("value")));
+        let has_short = || anyhow::Ok(self.ask("SHOW CONFIG")?.iter().any(is_short));
+        if has_short()? {
+            let _turn = self.take_turn()?;
+            if has_short()? {
+                self.ask("RELOAD")?;
+            }
+        }
+        Ok(())
+    }
+
+    /// One service at a time changes the settings, so that none takes a short value for the usual one.
+    fn take_turn(&self) -> Result<File> {
+        let turn = File::open(self.socket)?;
         turn.lock()?;
+        Ok(turn)
+    }
+
+    /// Gives a setting a short time, until PgBouncer has acted on it.
+    fn lower_until(&self, (name, short): (&str, &str), is_done: impl FnMut() -> Result<bool>) -> Result<()> {
+        let _turn = self.take_turn()?;
         let usual = self.setting(name)?;
-        self.ask(&format!("SET {name} = '{}'", time.as_secs_f32()))?;
+        self.ask(&format!("SET {name} = '{short}'"))?;
         let waited = holds_within(SETTING_DELAY, is_done);
         self.ask(&format!("SET {name} = {}", escape_literal(&usual))).and(waited).map(drop)
     }
