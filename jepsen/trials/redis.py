@@ -70,21 +70,32 @@ def restarts_and_is_lost(store: Store[Redis]) -> None:
     assert not PAGES.exists(), PAGES.read_text()
 
 
-def crashes_with_its_last_position(losses_ms: list[int], store: Store[Redis]) -> None:
-    """Its files have all that Baton has seen. They may lack later writes."""
+def restarts_with_all_of_its_data(store: Store[Redis]) -> None:
+    """Baton cannot know that its files lack no write."""
     store.manage()
-    with store.client.turn, frozen(*(store.world.processes["agent", region].pid for region in ("east", "west"))):
-        store.east.ask("SAVE")
-        store.east.kill()
-        store.east.by_hand("start")
+    store.east.ask("SHUTDOWN", "SAVE")
     wait_for("the promotion", lambda: store.cluster.baton("run", "show", "shop-move-1"))
     store.cluster.finish("shop-move-1")
-    assert [one["loss_ms"] for one in store.cluster.json("run", "show", "shop-move-1").get("promotions", [])] == losses_ms
+    assert [one["loss_ms"] >= 3000 for one in store.cluster.json("run", "show", "shop-move-1")["promotions"]] == [True]
 
 
-group.add("crashes-with-an-append-only-file", partial(crashes_with_its_last_position, [3000]), with_redis())
-group.add("crashes-after-a-snapshot", partial(crashes_with_its_last_position, [3000]), with_redis("save ''"))
-group.add("crashes-with-appendfsync-always", partial(crashes_with_its_last_position, []), with_redis(f"{DURABLE}\nappendfsync always"))
+group.add("restarts-from-an-append-only-file", restarts_with_all_of_its_data, with_redis())
+group.add("restarts-from-a-snapshot", restarts_with_all_of_its_data, with_redis("save ''"))
+
+
+@group.trial(with_redis("save ''"))
+def crashes_after_an_unseen_snapshot(store: Store[Redis]) -> None:
+    """The snapshot has the last position that Baton has seen. Only the copy has the later writes."""
+    store.manage()
+    with frozen(*(store.world.processes["agent", region].pid for region in ("east", "west"))):
+        store.client.await_writes(10)
+        store.east.ask("SAVE")
+        store.client.await_writes(10)
+        store.pause_client()
+        store.east.kill()
+        store.east.by_hand("start")
+    store.client.turn.release()
+    store.swap()
 
 
 @group.trial(with_redis())

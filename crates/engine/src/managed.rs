@@ -35,7 +35,7 @@ mod topology;
 
 pub(crate) use answers::Surroundings;
 pub(crate) use fallback::Fallback;
-pub(crate) use history::UNFLUSHED_MS;
+pub(crate) use history::{UNFLUSHED_MS, between};
 pub use next::Next;
 pub use orders::{Health, Order, Question, Report, Wish};
 pub use pooler::PoolerState;

@@ -20,6 +20,8 @@ pub(crate) struct Server {
     pub(crate) runs: bool,
     /// The role in its files.
     pub(crate) is_primary: bool,
+    /// It was the primary, and has started as a standby.
+    pub(crate) has_restarted: bool,
     /// `None`: its disk is empty.
     pub(crate) lineage: Option<u64>,
     pub(crate) log: Vec<Commit>,
@@ -65,7 +67,9 @@ impl Server {
     }
 
     pub(crate) fn start(&mut self, setting: Setting) {
-        self.is_primary &= self.runs || setting != Setting::Guarded;
+        if self.is_primary && !self.runs && setting == Setting::Guarded {
+            (self.is_primary, self.has_restarted) = (false, true);
+        }
         self.runs = true;
     }
 
@@ -80,7 +84,7 @@ impl Server {
         if self.streams {
             let end = source.log.len().saturating_sub(lag);
             self.log.extend(source.log.get(self.log.len()..end).unwrap_or_default());
-            self.lineage = source.lineage;
+            (self.lineage, self.has_restarted) = (source.lineage, false);
         }
     }
 
@@ -90,6 +94,9 @@ impl Server {
         let mut outputs = vec![("role", role.word().to_owned()), ("follows", self.streams.to_string())];
         if let Some(lineage) = self.lineage.filter(|_| role != Role::Starting && (self.runs || reads_files)) {
             outputs.extend([("position", self.log.len().to_string()), ("lineage", lineage.to_string())]);
+        }
+        if self.has_restarted && role == Role::Standby {
+            outputs.push(("rescuable", "none".into()));
         }
         if self.has_foreign_receiver && role == Role::Primary {
             outputs.push(("commits", "synchronous".into()));

@@ -44,6 +44,42 @@ fn a_primary_with_older_data_is_not_recommended_while_the_copy_only_lacks_its_ag
     assert!(question.text.contains("--to east --accept-loss"), "{}", question.text);
 }
 
+/// The primary takes writes while no agent answers, and restarts from a snapshot of the middle of that time.
+fn restart_from_an_unseen_snapshot(unseen_ms: u64) -> (World, usize) {
+    let mut world = World::new(Setting::Guarded, &ROWS);
+    assert!(world.strike(Fault::KillAgent(0)) && world.strike(Fault::KillAgent(1)));
+    world.wait(unseen_ms / 2);
+    let saved = world.hosts[0].server.log.len();
+    world.wait(unseen_ms / 2);
+    let copied = world.hosts[1].server.log.len();
+    assert!(saved < copied);
+    world.hosts[0].server.stop();
+    world.hosts[0].server.log.truncate(saved);
+    world.hosts[0].server.start(Setting::Guarded);
+    world.strike(Fault::Repair(0));
+    (world, copied)
+}
+
+#[test]
+fn a_primary_with_a_snapshot_gives_way_to_a_copy_that_answers_a_moment_later() {
+    let (mut world, copied) = restart_from_an_unseen_snapshot(14_000);
+    world.wait(1500);
+    world.strike(Fault::Repair(1));
+    world.wait(20_000);
+    assert!(world.hosts[1].server.is_primary && world.hosts[1].server.log.len() > copied);
+}
+
+#[test]
+fn a_primary_with_a_snapshot_waits_for_its_copy_only_beyond_the_objective() {
+    for (unseen_ms, waits) in [(14_000, false), (60_000, true)] {
+        let (mut world, _) = restart_from_an_unseen_snapshot(unseen_ms);
+        world.wait(90_000);
+        assert_eq!(world.hosts[0].server.is_primary, !waits);
+        let next = world.decisions[0].question.as_ref().map(|question| question.next.as_str());
+        assert_eq!(next, waits.then_some("on the host in west: systemctl status baton-agent"));
+    }
+}
+
 #[test]
 fn of_two_sides_with_older_data_the_one_with_more_is_recommended() {
     for (commits, best) in [([4, 8], "west"), ([8, 4], "east")] {

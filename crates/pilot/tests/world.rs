@@ -535,6 +535,7 @@ impl World {
                 }
                 (server.is_primary, server.source, server.streams, server.lineage) =
                     (true, None, false, Some(now_ms));
+                server.has_restarted = false;
                 self.judge_announcement(side);
                 if flaw.is_some() {
                     return Err(1);

@@ -37,10 +37,6 @@ fn of_running(side: &Side) -> Result<Outputs> {
                 .ask::<Vec<String>>(&["CONFIG", "GET", "tls-replication"])?
                 .pop()
                 .is_some_and(|value| value == "yes"));
-    let is_set = |name: &str, value: &str| side.directives.get(name).eq_ignore_ascii_case(value);
-    // With `everysec`, even the crash of the process loses writes, because Redis postpones them during a sync.
-    let may_lack_writes =
-        mark.has_restarted && !(is_set("appendonly", "yes") && is_set("appendfsync", "always"));
     let mut outputs = vec![
         ("role", if mark.is_primary { "primary" } else { "standby" }.to_owned()),
         ("lineage", mark.lineage),
@@ -48,6 +44,12 @@ fn of_running(side: &Side) -> Result<Outputs> {
         ("follows", follows.to_string()),
         ("committed", mark.committed.to_string()),
     ];
-    outputs.extend(may_lack_writes.then(|| ("rescuable", "most".to_owned())));
+    outputs.extend(mark.has_restarted.then(|| ("rescuable", writes_in_files(side).to_owned())));
     Ok(outputs)
+}
+
+/// The former process may not have had the `appendfsync always` of the file. With `everysec`, it has postponed writes during a sync.
+fn writes_in_files(side: &Side) -> &'static str {
+    let is_set = |name: &str, value: &str| side.directives.get(name).eq_ignore_ascii_case(value);
+    if is_set("appendonly", "yes") && !is_set("appendfsync", "no") { "most" } else { "none" }
 }

@@ -8,7 +8,7 @@ use crate::log::Stamp;
 use crate::managed::history::Claim;
 use crate::managed::progress::{Progress, ProgressReport};
 use crate::managed::state::{ManagedState, Relation, SideState, StatusFailure};
-use crate::managed::status::{Commits, Role, Status};
+use crate::managed::status::{Commits, Rescuable, Role, Status};
 
 /// A `promote` that has succeeded may take this long to show.
 const PROMOTION_DELAY_MS: u64 = 10_000;
@@ -114,7 +114,7 @@ impl ManagedState {
                 if has_exact_end {
                     self.note_cut(region, &status, asked.time_ms);
                 }
-                self.note_writer(region, &status, asked, now);
+                self.note_writer(region, &status, asked, now, rules);
             }
         }
         self.check_sides();
@@ -205,7 +205,7 @@ impl ManagedState {
         }
     }
 
-    fn note_writer(&mut self, region: &str, status: &Status, asked: Stamp, now: Stamp) {
+    fn note_writer(&mut self, region: &str, status: &Status, asked: Stamp, now: Stamp, rules: Rules) {
         self.history.lineage = self.history.lineage.take().or(status.lineage.clone());
         let position = status.position.filter(|_| self.has_lineage(region) && self.promotion.is_none());
         let is_behind = position.is_some_and(|position| position < self.history.floor(asked.time_ms));
@@ -214,7 +214,9 @@ impl ManagedState {
             side.fork = side.fork.or(position);
         }
         side.is_whole = position.is_some() && !is_behind && side.fork.is_none();
-        let Some(position) = position.filter(|_| side.is_whole) else { return };
+        // The writer may have gone beyond its snapshot before it restarted.
+        let is_newest = side.is_whole && status.restored_writes(rules) != Rescuable::None;
+        let Some(position) = position.filter(|_| is_newest) else { return };
         self.history.note_writer(position, asked, now);
         if status.role == Role::Primary {
             self.history.rescuable = status.rescuable;

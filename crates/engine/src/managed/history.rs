@@ -74,7 +74,7 @@ struct Mark {
 }
 
 /// Cluster time misses the time in which all coordinators were down, so the wall clock counts if it says more.
-pub(super) fn between(from: Stamp, to: Stamp) -> u64 {
+pub(crate) fn between(from: Stamp, to: Stamp) -> u64 {
     match to.time_ms.saturating_sub(from.time_ms) {
         0 => 0,
         ms => ms.max(to.wall_ms.saturating_sub(from.wall_ms).try_into().unwrap_or(0)),

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::params::is_region;
+use baton_plan::since::Rules;
 use baton_plan::stored::since_7;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
@@ -39,7 +40,7 @@ pub struct Status {
     pub traffic: Option<Box<Traffic>>,
     /// A problem that does not keep `status` from answering.
     pub warning: Option<Box<str>>,
-    /// How many of its acknowledged writes `export` would find after a crash.
+    /// How many of its acknowledged writes `export` would find after a crash, or it has found after one.
     #[serde(with = "since_7")]
     pub rescuable: Rescuable,
     /// The age of the oldest write that a copy has received and does not show yet, in seconds.
@@ -55,7 +56,7 @@ pub enum Rescuable {
     All,
     /// Those of the last second may be missing.
     Most,
-    /// Only the server can read its log.
+    /// Only the server can read its log, or it has only a snapshot.
     None,
 }
 
@@ -216,6 +217,11 @@ impl Status {
             );
         }
         Ok(status)
+    }
+
+    /// How many of its last writes a former primary has found in its files.
+    pub(crate) fn restored_writes(&self, rules: Rules) -> Rescuable {
+        if self.role == Role::Standby && rules.keeps_whole_losses() { self.rescuable } else { Rescuable::All }
     }
 
     /// A number that grows when a client commits.

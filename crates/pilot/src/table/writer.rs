@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use baton_engine::managed::{Commits, Order, Role};
+use baton_engine::managed::{Commits, Order, Relation, Rescuable, Role};
 use baton_lease::Ports;
 use baton_plan::managed::Job;
 
@@ -135,7 +135,7 @@ pub(super) fn stay_beside<'a>(facts: &Facts<'a>) -> Verdict<'a> {
     }
 }
 
-/// Starts the writer, promotes it if it comes up as a standby, and gives it the permit. It has all data, so this loses nothing.
+/// Starts the writer, promotes it if it comes up as a standby, and gives it the permit. It has all data that Baton has seen.
 pub(super) fn restore_writer<'a>(facts: &Facts<'a>) -> Verdict<'a> {
     let (service, writer) = (&facts.service, facts.writer);
     let may_open = service.is_whole(writer) && service.can_open(writer);
@@ -148,8 +148,29 @@ pub(super) fn restore_writer<'a>(facts: &Facts<'a>) -> Verdict<'a> {
         _ if facts.has_had_its_chance() && due_successor(facts).is_some() => Pass,
         Some(Role::Stopped) if facts.age_ms(writer) < RESTART_GRACE_MS => Wait(Why::Stopped),
         Some(Role::Stopped) => run(facts, Job::Start, writer, Why::Stopped),
-        Some(Role::Standby) if may_open => run(facts, Job::Move, writer, Why::Standby),
+        Some(Role::Standby) if may_open => promote_again(facts),
         Some(Role::Standby) => Pass,
+    }
+}
+
+/// A copy may have more than the writer's snapshot, and would lose that. Baton does without its answer only within the objective.
+fn promote_again<'a>(facts: &Facts<'a>) -> Verdict<'a> {
+    let (service, writer, own) = (&facts.service, facts.writer, facts.side(facts.writer));
+    let may_have_more = |region: &str| {
+        let side = facts.side(region);
+        let has_no_more = match service.role(region).filter(|_| side.asked_ms >= own.since_ms) {
+            None | Some(Role::Starting) => false,
+            Some(_) => side.position() <= own.position(),
+        };
+        side.relation == Relation::Copy && !has_no_more
+    };
+    let is_doubtful = service.restored_writes(writer) == Rescuable::None && facts.others().any(may_have_more);
+    if is_doubtful && facts.age_ms(writer) < BOOT_GRACE_MS {
+        Wait(Why::Standby)
+    } else if is_doubtful && service.promotion_loss_ms(writer) > service.file.rpo_ms {
+        Pass
+    } else {
+        run(facts, Job::Move, writer, Why::Standby)
     }
 }
 

@@ -6,7 +6,7 @@ use baton_lease::MARGIN_MS;
 use baton_plan::managed::Job;
 
 use super::{ManagedService, Obstacle};
-use crate::managed::{Rescuable, Role, Task, UNFLUSHED_MS};
+use crate::managed::{Rescuable, Role, Task, UNFLUSHED_MS, between};
 
 impl<'a> ManagedService<'a> {
     /// The time of writes that a move to this side would lose at most, if the writer were fenced now.
@@ -46,12 +46,23 @@ impl<'a> ManagedService<'a> {
         self.file.interval_ms + UNFLUSHED_MS
     }
 
-    /// The loss that a promotion announces. A writer that has started from its files may lack more than its position shows.
-    pub(crate) fn promotion_loss_ms(&self, region: &str) -> Option<u64> {
+    /// How many of its last writes a side has found in its files, if it has restarted as the primary.
+    pub fn restored_writes(&self, region: &str) -> Rescuable {
         let status = self.record.sides.get(region).and_then(|side| side.status.as_ref());
-        let may_lack_writes = self.rules.keeps_whole_losses()
-            && status.is_some_and(|own| own.role == Role::Standby && own.rescuable == Rescuable::Most);
-        Some(self.loss_ms(region)?.max(if may_lack_writes { self.unflushed_ms() } else { 0 }))
+        status.map_or(Rescuable::All, |status| status.restored_writes(self.rules))
+    }
+
+    /// The loss that a promotion announces. A writer that has restarted may lack writes that no `status` has shown.
+    pub fn promotion_loss_ms(&self, region: &str) -> Option<u64> {
+        let unseen_ms = match self.restored_writes(region) {
+            Rescuable::All => 0,
+            Rescuable::None if self.writer() == Some(region) => {
+                let end = self.record.down_since.unwrap_or(self.now);
+                self.record.served.map_or(0, |served| between(served, end)).max(self.unflushed_ms())
+            }
+            Rescuable::Most | Rescuable::None => self.unflushed_ms(),
+        };
+        Some(self.loss_ms(region)?.max(unseen_ms))
     }
 
     /// Whether a copy could take over within the objective if the open promotion of another one had no effect.
