@@ -77,6 +77,7 @@ fn a_primary_with_a_snapshot_waits_for_its_copy_only_beyond_the_objective() {
         assert_eq!(world.hosts[0].server.is_primary, !waits);
         let next = world.decisions[0].question.as_ref().map(|question| question.next.as_str());
         assert_eq!(next, waits.then_some("on the host in west: systemctl status baton-agent"));
+        assert!(world.decisions[0].question.iter().all(|one| one.text.contains("--to east --accept-loss")));
     }
 }
 

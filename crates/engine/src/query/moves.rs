@@ -140,7 +140,7 @@ impl State {
         Some(DataLoss {
             data: name.to_owned(),
             copy: region.to_owned(),
-            ms: service.loss_ms(region),
+            ms: service.promotion_loss_ms(region),
             objective_ms: service.file.rpo_ms,
         })
     }

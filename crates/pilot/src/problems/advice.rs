@@ -1,6 +1,6 @@
 //! Renders the table's reason as advice to a person whose service does not serve.
 
-use baton_engine::managed::{Next, Role};
+use baton_engine::managed::{Next, Rescuable, Role};
 use baton_engine::services::Obstacle;
 use baton_lease::Ports;
 use baton_plan::duration;
@@ -142,11 +142,12 @@ fn advise_despite<'a>(
     let service = &facts.service;
     let next =
         if obstacle == Obstacle::NoKeeper { Next::CheckKeeper(side) } else { service.remedy(side, obstacle) };
+    let may_lack_writes = service.restored_writes(facts.writer) == Rescuable::None;
     let way_out = match (&next, lesser) {
         (Next::AcceptLoss(..), Some(other)) if facts.side(other).position().is_some() => {
             format!(". {other} has less data")
         }
-        (Next::CheckAgent(_) | Next::ListAgents, _) if facts.has_lost_data() => {
+        (Next::CheckAgent(_) | Next::ListAgents, _) if facts.has_lost_data() || may_lack_writes => {
             format!(
                 ". If the data in {side} is gone for good, `{}` gives it up",
                 Next::AcceptLoss(service.name, facts.writer)
