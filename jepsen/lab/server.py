@@ -69,7 +69,7 @@ class Server(ABC):
     def kill(self) -> None:
         send(self.pids()[:1], signal.SIGSTOP)
         send(killed := self.pids(), signal.SIGKILL)
-        wait_for("the end of the server", lambda: set(killed).isdisjoint(self.pids()), interval_s=0.02)
+        wait_for("the end of the server", lambda: not any(os.path.exists(f"/proc/{pid}/cwd") for pid in killed), interval_s=0.02)
 
     def use_disk(self) -> None:
         """Makes the server notice a full disk."""
