@@ -162,7 +162,8 @@ fn promote_again<'a>(facts: &Facts<'a>) -> Verdict<'a> {
             None | Some(Role::Starting) => false,
             Some(_) => side.position() <= own.position(),
         };
-        side.relation == Relation::Copy && !has_no_more
+        // A `follow` replaces the copy's data, and may wait for this promotion.
+        side.relation == Relation::Copy && !side.is_hidden() && !has_no_more
     };
     let is_doubtful = service.restored_writes(writer) == Rescuable::None && facts.others().any(may_have_more);
     if is_doubtful && facts.age_ms(writer) < BOOT_GRACE_MS {
