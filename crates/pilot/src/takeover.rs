@@ -24,11 +24,14 @@ pub(crate) enum Takeover<'a> {
 impl<'a> Facts<'a> {
     pub(crate) fn takeover(&self) -> Takeover<'a> {
         let (service, writer) = (&self.service, self.writer);
-        // A writer that has lost data waits a minute for a copy.
-        let competes =
-            self.has_data() && !service.is_whole(writer) && self.is_overdue() && self.is_fit(writer);
-        let others = self.others().filter(|region| service.may_take_over(region));
-        let Some(best) = others.chain(competes.then_some(writer)).min_by_key(|region| self.rank(region))
+        let others = || self.others().filter(|region| service.may_take_over(region));
+        // A writer that has lost data waits a minute for a copy, unless one with even less would take over.
+        let is_worse = |region: &str| self.is_fit(region) && self.has_less_than_writer(region);
+        let competes = self.has_data()
+            && !service.is_whole(writer)
+            && self.is_fit(writer)
+            && (self.is_overdue() || self.has_lost_data() && others().any(is_worse));
+        let Some(best) = others().chain(competes.then_some(writer)).min_by_key(|region| self.rank(region))
         else {
             return Takeover::Nobody;
         };

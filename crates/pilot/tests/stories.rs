@@ -118,6 +118,26 @@ fn a_primary_with_older_data_is_recommended_if_its_copy_has_even_less() {
 }
 
 #[test]
+fn of_two_older_snapshots_within_the_objective_the_newer_one_serves() {
+    for newer in [0, 1] {
+        let mut world = World::new(Setting::Guarded, &ROWS);
+        world.wait(5000);
+        let mut saved = [world.hosts[1].server.log.len(); 2];
+        world.wait(8000);
+        saved[newer] = world.hosts[1].server.log.len();
+        world.wait(5000);
+        for (host, commits) in world.hosts.iter_mut().zip(saved) {
+            host.server.stop();
+            host.server.log.truncate(commits);
+            host.server.start(Setting::Guarded);
+        }
+        world.wait(20_000);
+        assert!(world.hosts[newer].server.is_primary && !world.hosts[1 - newer].server.is_primary, "{newer}");
+        assert_eq!(world.decisions[0].question, None);
+    }
+}
+
+#[test]
 fn a_stopped_side_with_unknown_data_is_not_said_to_have_less() {
     let mut world = World::new(Setting::Guarded, &ROWS);
     world.strike(Fault::PowerOff(0));
