@@ -65,7 +65,7 @@ pub(super) fn change_successor<'a>(facts: &Facts<'a>) -> Verdict<'a> {
     let is_measured = facts.service.role(&task.side).is_some() && !facts.holds_permit(&task.side);
     match facts.takeover() {
         _ if !is_fenced || !is_measured => Pass,
-        Takeover::Possible(better) if better != task.side && better != facts.writer => move_to(better),
+        Takeover::Possible(better) if better != task.side => move_to(better),
         _ => Pass,
     }
 }

@@ -338,6 +338,13 @@ impl Judge<'_> {
         {
             return Err(self.wait(FINAL_POSITION_MS, format!("{other} may have more data")));
         }
+        // A successor that has restarted can answer at the end of the patience.
+        if self.task.is_automatic
+            && waited_ms < PATIENCE_MS + FINAL_POSITION_MS
+            && self.has_writer_kept_more()
+        {
+            return Err(self.wait(PATIENCE_MS + FINAL_POSITION_MS, format!("{from} has more data")));
+        }
         let may_fall_back = service.rules.has_fallbacks() && service.file.rpo_ms > Some(0);
         // A keeper that has just died still counts as heard. Only a person could take the permit back from it.
         let confirms = |lease: &Lease, own| match lease.permit() {
@@ -355,6 +362,15 @@ impl Judge<'_> {
         require(self.role(side)? == Role::Standby, || {
             Verdict::Done(format!("{side} is a primary already").into())
         })
+    }
+
+    /// Whether the old writer has lost data, but less than its successor. The pilot then promotes the writer instead.
+    fn has_writer_kept_more(&self) -> bool {
+        let (service, Task { from, side, .. }) = (&self.service, self.task);
+        service.rules.keeps_whole_losses()
+            && !service.is_whole(from)
+            && service.obstacle(from).is_none()
+            && service.loss_ms(from) < service.loss_ms(side)
     }
 
     /// A copy that has not answered since the fence, or a side that the pilot is about to choose instead.
