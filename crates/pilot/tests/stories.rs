@@ -117,27 +117,44 @@ fn a_primary_with_older_data_is_recommended_if_its_copy_has_even_less() {
     }
 }
 
+/// The agent of the copy is dead, so Baton begins the failover with the copy's last answer.
+fn after_restarts_from_snapshots(newer: usize) -> World {
+    let mut world = World::new(Setting::Guarded, &ROWS);
+    world.wait(5000);
+    let mut saved = [world.hosts[1].server.log.len(); 2];
+    world.wait(8000);
+    saved[newer] = world.hosts[1].server.log.len();
+    world.wait(5000);
+    world.strike(Fault::KillAgent(1));
+    for (host, commits) in world.hosts.iter_mut().zip(saved) {
+        host.server.stop();
+        host.server.log.truncate(commits);
+        host.server.start(Setting::Guarded);
+    }
+    world
+}
+
 #[test]
 fn of_two_older_snapshots_within_the_objective_the_newer_one_serves() {
     for (newer, away_ms) in [(1, 0), (0, 0), (0, 1500), (0, 3000), (0, 6000), (0, 9000), (0, 12_000)] {
-        let mut world = World::new(Setting::Guarded, &ROWS);
-        world.wait(5000);
-        let mut saved = [world.hosts[1].server.log.len(); 2];
-        world.wait(8000);
-        saved[newer] = world.hosts[1].server.log.len();
-        world.wait(5000);
-        // Baton begins the failover with the copy's last answer.
-        world.strike(Fault::KillAgent(1));
-        for (host, commits) in world.hosts.iter_mut().zip(saved) {
-            host.server.stop();
-            host.server.log.truncate(commits);
-            host.server.start(Setting::Guarded);
-        }
+        let mut world = after_restarts_from_snapshots(newer);
         world.wait(away_ms);
         world.strike(Fault::Repair(1));
         world.wait(20_000);
         let primaries = Vec::from_iter(world.hosts.iter().map(|host| host.server.is_primary));
         assert_eq!(primaries, [newer == 0, newer == 1], "after {away_ms} ms");
+    }
+}
+
+#[test]
+fn the_older_snapshot_serves_if_the_host_of_the_newer_one_has_just_died() {
+    for away_ms in [1500, 3000, 5000, 7000, 9000] {
+        let mut world = after_restarts_from_snapshots(0);
+        world.wait(away_ms);
+        world.strike(Fault::PowerOff(0));
+        world.strike(Fault::Repair(1));
+        world.wait(40_000);
+        assert!(world.hosts[1].server.is_primary, "after {away_ms} ms");
     }
 }
 

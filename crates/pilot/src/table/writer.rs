@@ -65,7 +65,7 @@ pub(super) fn change_successor<'a>(facts: &Facts<'a>) -> Verdict<'a> {
     let is_measured = facts.service.role(&task.side).is_some() && !facts.holds_permit(&task.side);
     match facts.takeover() {
         _ if !is_fenced || !is_measured => Pass,
-        Takeover::Possible(better) if better != task.side => move_to(better),
+        Takeover::Possible(better) if better != task.side => move_to(facts, better),
         _ => Pass,
     }
 }
@@ -102,7 +102,12 @@ pub(super) fn stop_writer<'a>(facts: &Facts<'a>) -> Verdict<'a> {
     }
 }
 
-fn move_to(side: &str) -> Verdict<'_> {
+/// A writer that has just died still counts as heard, and only a person could take the permit back from it.
+fn move_to<'a>(facts: &Facts<'a>, side: &'a str) -> Verdict<'a> {
+    let is_newer = |other: &str| facts.side(other).asked_ms > facts.side(side).answered_ms;
+    if side == facts.writer && facts.others().any(is_newer) {
+        return Wait(Why::MayReturn);
+    }
     Verdict::act(Order::Run(Job::Move, side.into()), Why::Takeover(Takeover::Possible(side)))
 }
 
@@ -112,7 +117,11 @@ pub(super) fn await_move<'a>(facts: &Facts<'a>) -> Verdict<'a> {
     let is_lost = facts.ports(facts.writer) == Ports::RunOut;
     let hangs = || facts.is_overdue() && facts.side(facts.writer).is_changing();
     let is_stuck = !task.is_automatic && task.from == facts.writer && (is_lost || hangs());
-    if is_stuck && let Some(side) = due_successor(facts) { move_to(side) } else { Wait(Why::Moving(run)) }
+    if is_stuck && let Some(side) = due_successor(facts) {
+        move_to(facts, side)
+    } else {
+        Wait(Why::Moving(run))
+    }
 }
 
 /// Its commits would begin a history that the copy does not share.
@@ -209,7 +218,7 @@ fn synchronize<'a>(facts: &Facts<'_>, copies: BTreeSet<String>, why: Why<'a>) ->
 
 /// The run checks the loss again after the fence.
 pub(super) fn fail_over<'a>(facts: &Facts<'a>) -> Verdict<'a> {
-    due_successor(facts).map_or(Pass, move_to)
+    due_successor(facts).map_or(Pass, |side| move_to(facts, side))
 }
 
 /// The side to which Baton may move now without a person.
