@@ -1,5 +1,6 @@
 """Follows `cluster/clients.md` with PgBouncer and HAProxy."""
 
+import json
 import signal
 import socket
 import subprocess
@@ -169,6 +170,22 @@ def agent_freezes_in_a_promotion(shop: PooledShop) -> None:
             shop.world.power_off("east")
             wait_for("the promotion", lambda: (shop.west.data / "promote").exists())
             silence.enter_context(frozen(shop.world.processes["agent", "west"].pid))
+        shop.bench.await_writes()
+    shop.swap()
+    shop.boot("east")
+    shop.await_whole()
+
+
+@group.trial(suite=Suite.CI)
+def majority_is_lost_in_a_promotion(shop: PooledShop) -> None:
+    """The promotion goes on, and no leader learns of its result."""
+    world, record = shop.world, shop.pooler.folder / f".baton.{pooler.PORT}.shop"
+    with ExitStack() as silence:
+        with frozen(shop.west.process("startup")):
+            world.power_off("east")
+            wait_for("the promotion", lambda: (shop.west.data / "promote").exists())
+            wait_for("the notice to the pooler", lambda: json.loads(record.read_text().splitlines()[0])["follower"])
+            silence.enter_context(frozen(*world.pids("north", "coordinator")))
         shop.bench.await_writes()
     shop.swap()
     shop.boot("east")

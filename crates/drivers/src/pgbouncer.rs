@@ -20,6 +20,8 @@ use crate::host::owner::as_agent;
 use crate::runtime::holds_within;
 
 const HOLD_TIMEOUT: Duration = Duration::from_secs(15);
+/// After this long without an order, the coordinators count as gone.
+const ORDER_TIMEOUT: Duration = Duration::from_secs(4);
 /// For how long the timer tries to reach a pooler that hangs.
 const RELEASE_TIMEOUT: Duration = Duration::from_mins(10);
 const MAX_FAILURE_CHARS: usize = 400;
@@ -30,6 +32,8 @@ pub(crate) fn perform(verb: &str, values: &Values) -> Outputs {
         "hold" => hold(values).map(|is_held| Vec::from_iter(is_held.then(|| ("held", String::new())))),
         "point" => point(values).map(|()| Outputs::new()),
         "expire" => expire(values).map(|()| Outputs::new()),
+        "expect" => expect(values).map(|()| Outputs::new()),
+        "follow" => follow(values).map(|()| Outputs::new()),
         _ => Err(anyhow::anyhow!("this agent cannot {verb} a pooler; upgrade it")),
     };
     result.unwrap_or_else(|error| {
@@ -54,15 +58,20 @@ fn hold(values: &Values) -> Result<bool> {
 
 fn begin_hold(values: &Values, record: &mut Record, databases: Vec<String>) -> Result<()> {
     record.held.extend(databases);
+    record.timer = Some(start_timer(values, "expire")?);
+    record.save()
+}
+
+/// The id of a process that carries out the verb, and outlasts the agent.
+fn start_timer(values: &Values, verb: &str) -> Result<u32> {
     let mut timer = Command::new("/proc/self/exe");
-    timer.arg0("baton").args(["driver", "pgbouncer", "expire"]).process_group(0);
+    timer.arg0("baton").args(["driver", "pgbouncer", verb]).process_group(0);
     timer
         .env_clear()
         .envs(values.0.iter().filter(|(name, _)| name.starts_with("BATON_PARAM_")))
         .env("BATON_OUTPUT", "/dev/null");
     timer.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-    record.timer = Some(as_agent(|| timer.spawn()).context("cannot start the timer of the hold")?.id());
-    record.save()
+    Ok(as_agent(|| timer.spawn()).context("cannot start a timer")?.id())
 }
 
 fn release(console: &Console<'_>, record: &mut Record) -> Result<()> {
@@ -98,11 +107,34 @@ fn expire(values: &Values) -> Result<()> {
     .map(drop)
 }
 
+fn expect(values: &Values) -> Result<()> {
+    Console::enter(values)?;
+    let mut record = Record::lock(values)?;
+    record.follower = Some(start_timer(values, "follow")?);
+    record.save()
+}
+
+/// It lets a hold run out first, because a new leader may still end the move without an error for the clients.
+fn follow(values: &Values) -> Result<()> {
+    Console::enter(values)?;
+    let is_own = |record: &Record| record.follower == Some(std::process::id());
+    holds_within(ORDER_TIMEOUT, || Ok(Record::lock(values).is_ok_and(|record| !is_own(&record))))?;
+    holds_within(RELEASE_TIMEOUT, || {
+        let Ok((is_own, is_held)) = Record::lock(values).map(|one| (is_own(&one), one.timer.is_some()))
+        else {
+            return Ok(false);
+        };
+        Ok(!is_own || !is_held && as_agent(|| point(values)).is_ok())
+    })
+    .map(drop)
+}
+
 /// The file comes first, so that a pooler which is down starts with the right address.
 fn point(values: &Values) -> Result<()> {
     let names = included::point(values);
     let console = Console::enter(values)?;
     let mut record = Record::lock(values)?;
+    record.follower = None;
     let pointed = names.and_then(|names| redirect(values, &console, &mut record, &names).map(|()| names));
     console.retry_logins(&release(&console, &mut record).and(pointed)?)?;
     console.restore_settings()

@@ -14,6 +14,8 @@ use crate::problems::show;
 pub enum PoolerOrder {
     /// Let the clients wait, for the move that began at this time.
     Hold(u64),
+    /// Send the clients to the side that is being promoted, but only if the orders end. The promotion outlasts the coordinators.
+    Expect(String),
     /// Send the clients to a side, and end a hold.
     Point {
         /// The region of the writer.
@@ -23,7 +25,7 @@ pub enum PoolerOrder {
     },
 }
 
-/// `None` while no side serves. A hold then goes on until its own timer ends it, so that its clients may outlast a failed move.
+/// `None` while no side serves or is promoted. A hold then goes on until its own timer ends it, so that its clients may outlast a failed move.
 pub fn pooler_order(state: &State, name: &str, now: Stamp) -> Option<PoolerOrder> {
     let service = state.managed(name, now).filter(|service| !service.file.poolers.is_empty())?;
     let writer = service.writer()?;
@@ -37,8 +39,10 @@ pub fn pooler_order(state: &State, name: &str, now: Stamp) -> Option<PoolerOrder
     let takes_writes =
         is_primary || service.record.is_promoting() && Results::of(state, name)?.succeeds_on(writer);
     let since_ms = is_primary.then_some(side.restarted_ms);
-    (takes_writes && matches!(lease.health(place), Ports::Serving | Ports::Unwatched))
-        .then(|| PoolerOrder::Point { region: writer.to_owned(), since_ms })
+    if takes_writes && matches!(lease.health(place), Ports::Serving | Ports::Unwatched) {
+        return Some(PoolerOrder::Point { region: writer.to_owned(), since_ms });
+    }
+    service.record.is_promoting().then(|| PoolerOrder::Expect(writer.to_owned()))
 }
 
 pub(crate) fn concerns(facts: &Facts<'_>) -> Vec<Concern> {

@@ -20,6 +20,8 @@ use crate::leader::term::LeaderTerm;
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 const VERB_TIMEOUT_MS: u64 = 30_000;
 const CHECK_INTERVAL: Duration = Duration::from_millis(20);
+/// Well below the silence after which the pooler's host acts on that order.
+const EXPECT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// One round for one pooler. It ends when the next one is due.
 pub(super) async fn align(term: &LeaderTerm, name: &str, index: usize, order: PoolerOrder) -> Option<()> {
@@ -40,6 +42,10 @@ pub(super) async fn align(term: &LeaderTerm, name: &str, index: usize, order: Po
         None
     });
     let state = match (answer.await.transpose()?, &order) {
+        (_, PoolerOrder::Expect(_)) => {
+            sleep_while(EXPECT_INTERVAL, is_current).await;
+            return Some(());
+        }
         (Err(_), _) => PoolerState::Failed("it or its agent does not answer".to_owned()),
         (Ok(Err(why)), _) => PoolerState::Failed(why),
         (Ok(Ok(said)), _) if said.contains_key("failure") => PoolerState::Failed(said["failure"].clone()),
@@ -54,16 +60,17 @@ pub(super) async fn align(term: &LeaderTerm, name: &str, index: usize, order: Po
             .await
             .ok()?;
     }
-    let due = Instant::now()
-        + if matches!(state, PoolerState::Draining(_)) {
-            CHECK_INTERVAL
-        } else {
-            Duration::from_millis(interval_ms)
-        };
-    while Instant::now() < due && recorded().is_some() && is_current() {
+    let is_draining = matches!(state, PoolerState::Draining(_));
+    let interval = if is_draining { CHECK_INTERVAL } else { Duration::from_millis(interval_ms) };
+    sleep_while(interval, || recorded().is_some() && is_current()).await;
+    Some(())
+}
+
+async fn sleep_while(limit: Duration, condition: impl Fn() -> bool) {
+    let due = Instant::now() + limit;
+    while Instant::now() < due && condition() {
         sleep(CHECK_INTERVAL).await;
     }
-    Some(())
 }
 
 fn query(service: &ManagedService<'_>, pooler: &Pooler, order: &PoolerOrder) -> Option<Query> {
@@ -79,22 +86,12 @@ fn query(service: &ManagedService<'_>, pooler: &Pooler, order: &PoolerOrder) -> 
             params.push(("hold", id.to_string()));
             "hold"
         }
+        PoolerOrder::Expect(region) => {
+            params.extend(primary_params(service, region, None)?);
+            "expect"
+        }
         PoolerOrder::Point { region, since_ms } => {
-            let (host, port) = service.file.side(region)?.address()?;
-            let sides = Vec::from_iter(
-                service
-                    .file
-                    .sides
-                    .iter()
-                    .filter_map(|side| side.address())
-                    .map(|(host, port)| format!("{host}:{port}")),
-            );
-            params.extend([
-                ("primary-host", host.to_owned()),
-                ("primary-port", port.to_string()),
-                ("servers", sides.join(",")),
-                ("since", since_ms.map(|ms| ms.to_string()).unwrap_or_default()),
-            ]);
+            params.extend(primary_params(service, region, *since_ms)?);
             "point"
         }
     };
@@ -103,4 +100,19 @@ fn query(service: &ManagedService<'_>, pooler: &Pooler, order: &PoolerOrder) -> 
         &Probe { command, timeout_ms: VERB_TIMEOUT_MS },
         BTreeMap::from_iter(params.into_iter().map(|(name, value)| (name.to_owned(), value))),
     )
+}
+
+fn primary_params(
+    service: &ManagedService<'_>,
+    region: &str,
+    since_ms: Option<u64>,
+) -> Option<[(&'static str, String); 4]> {
+    let (host, port) = service.file.side(region)?.address()?;
+    let addresses = service.file.sides.iter().filter_map(|side| side.address());
+    Some([
+        ("primary-host", host.to_owned()),
+        ("primary-port", port.to_string()),
+        ("servers", Vec::from_iter(addresses.map(|(host, port)| format!("{host}:{port}"))).join(",")),
+        ("since", since_ms.map(|ms| ms.to_string()).unwrap_or_default()),
+    ])
 }
