@@ -1,5 +1,6 @@
 """PgBouncer, and `pgbench` as its client."""
 
+import json
 import re
 import threading
 
@@ -28,6 +29,11 @@ class PgBouncer:
 
     def is_paused(self) -> bool:
         return "paused|1" in self.tell("SHOW DATABASES")
+
+    def timer(self) -> str:
+        """The state of the process that would lead the clients to a side under promotion. Empty if there is none."""
+        pid = json.loads((self.folder / f".baton.{PORT}.shop").read_text().splitlines()[0])["follower"]
+        return run("ps", "-o", "stat=", "-p", str(pid), check=False).strip("Z ") if pid else ""
 
     def spec(self) -> Json:
         return {"agent": f"{self.region}-1", "socket": str(self.folder), "file": str(self.file)}

@@ -1,6 +1,5 @@
 """Follows `cluster/clients.md` with PgBouncer and HAProxy."""
 
-import json
 import signal
 import socket
 import subprocess
@@ -179,17 +178,29 @@ def agent_freezes_in_a_promotion(shop: PooledShop) -> None:
 @group.trial(suite=Suite.CI)
 def majority_is_lost_in_a_promotion(shop: PooledShop) -> None:
     """The promotion goes on, and no leader learns of its result."""
-    world, record = shop.world, shop.pooler.folder / f".baton.{pooler.PORT}.shop"
+    world = shop.world
     with ExitStack() as silence:
         with frozen(shop.west.process("startup")):
             world.power_off("east")
             wait_for("the promotion", lambda: (shop.west.data / "promote").exists())
-            wait_for("the notice to the pooler", lambda: json.loads(record.read_text().splitlines()[0])["follower"])
+            wait_for("the notice to the pooler", shop.pooler.timer)
             silence.enter_context(frozen(*world.pids("north", "coordinator")))
         shop.bench.await_writes()
     shop.swap()
     shop.boot("east")
     shop.await_whole()
+
+
+@group.trial(suite=Suite.CI)
+def notice_of_a_failed_promotion(shop: PooledShop) -> None:
+    """It was the agent's last order. The timer finds that the old primary serves, and leaves the pooler there."""
+    own = shop.pooler
+    values = {"SERVICE": "shop", "PORT": pooler.PORT, "SOCKET": own.folder, "FILE": own.file, "PRIMARY_HOST": shop.west.host, "PRIMARY_PORT": 5432}
+    shop.world.kill("agent", "north")
+    run(*inside("north"), "env", "BATON_OUTPUT=/dev/null", *(f"BATON_PARAM_{key}={value}" for key, value in values.items()), "baton", "driver", "pgbouncer", "expect")
+    assert own.timer()
+    wait_for("the end of the timer", lambda: not own.timer())
+    assert shop.east.host in own.file.read_text() and not shop.bench.errors, shop.bench.errors
 
 
 @group.trial(needs=("haproxy", "socat"))

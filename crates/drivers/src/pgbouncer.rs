@@ -11,17 +11,20 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
 
 use self::console::{Console, Database};
 use self::record::Record;
 use crate::call::{Outputs, Values};
 use crate::exit::one_line;
 use crate::host::owner::as_agent;
-use crate::runtime::holds_within;
+use crate::runtime::{block_on, holds_within};
 
 const HOLD_TIMEOUT: Duration = Duration::from_secs(15);
 /// After this long without an order, the coordinators count as gone.
 const ORDER_TIMEOUT: Duration = Duration::from_secs(4);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// For how long the timer tries to reach a pooler that hangs.
 const RELEASE_TIMEOUT: Duration = Duration::from_mins(10);
 const MAX_FAILURE_CHARS: usize = 400;
@@ -114,19 +117,25 @@ fn expect(values: &Values) -> Result<()> {
     record.save()
 }
 
-/// It lets a hold run out first, because a new leader may still end the move without an error for the clients.
+/// A former primary accepts no connection, unless Baton has gone back to it.
 fn follow(values: &Values) -> Result<()> {
     Console::enter(values)?;
-    let is_own = |record: &Record| record.follower == Some(std::process::id());
-    holds_within(ORDER_TIMEOUT, || Ok(Record::lock(values).is_ok_and(|record| !is_own(&record))))?;
-    holds_within(RELEASE_TIMEOUT, || {
-        let Ok((is_own, is_held)) = Record::lock(values).map(|one| (is_own(&one), one.timer.is_some()))
-        else {
-            return Ok(false);
-        };
-        Ok(!is_own || !is_held && as_agent(|| point(values)).is_ok())
+    let former = || {
+        Record::lock(values)
+            .map(|record| (record.follower == Some(std::process::id())).then_some(record.server))
+    };
+    holds_within(ORDER_TIMEOUT, || Ok(matches!(former(), Ok(None))))?;
+    holds_within(RELEASE_TIMEOUT, || match former() {
+        Ok(Some(former)) if !accepts(&former)? => {
+            Ok(accepts(&values.primary()?.to_string())? && as_agent(|| point(values)).is_ok())
+        }
+        found => Ok(found.is_ok()),
     })
     .map(drop)
+}
+
+fn accepts(server: &str) -> Result<bool> {
+    block_on(async { matches!(timeout(CONNECT_TIMEOUT, TcpStream::connect(server)).await, Ok(Ok(_))) })
 }
 
 /// The file comes first, so that a pooler which is down starts with the right address.
@@ -134,7 +143,7 @@ fn point(values: &Values) -> Result<()> {
     let names = included::point(values);
     let console = Console::enter(values)?;
     let mut record = Record::lock(values)?;
-    record.follower = None;
+    (record.server, record.follower) = (values.primary()?.to_string(), None);
     let pointed = names.and_then(|names| redirect(values, &console, &mut record, &names).map(|()| names));
     console.retry_logins(&release(&console, &mut record).and(pointed)?)?;
     console.restore_settings()

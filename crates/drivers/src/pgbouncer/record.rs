@@ -26,6 +26,8 @@ pub(super) struct Record {
     pub(super) disabled: BTreeSet<String>,
     /// The process that releases them, until they are released.
     pub(super) timer: Option<u32>,
+    /// The primary as of the last order, as `HOST:PORT`.
+    pub(super) server: String,
     /// The process that points the pooler at a side under promotion, unless another order comes first.
     pub(super) follower: Option<u32>,
     /// When the primary began to serve, as of the last order. Empty if that was not known.
