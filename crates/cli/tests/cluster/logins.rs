@@ -140,7 +140,12 @@ fn a_link_works_once_and_its_login_survives_its_coordinator() {
     phone.navigate(&link);
     phone.click("#login button", "Log in");
     wait_for_visitor(&mut phone, "admin");
-    phone.navigate(&format!("{console}/runs/{run}"));
+    // A page names only the consoles that its own console knew when the page was loaded.
+    cluster.wait_until("a page that names all consoles", || {
+        phone.navigate(&format!("{console}/runs/{run}"));
+        phone.evaluate("document.body.dataset.peers.split(' ').length") == consoles.len()
+    });
+    wait_for_visitor(&mut phone, "admin");
 
     cluster.kill_server(coordinator);
     phone.wait_until(&format!("location.origin !== {console:?}"));
