@@ -45,7 +45,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        commit: ["dbfd70a", "f299269", "3662e67", "9ead692", "79f45e1", "cc7d60e"]
+        commit: ["dbfd70a", "f299269", "3662e67", "9ead692", "79f45e1", "cc7d60e", "4034e90"]
     runs-on: ubuntu-24.04
     container: {image: "rust:1-bookworm", options: --privileged --init}
     timeout-minutes: 60

@@ -4,4 +4,4 @@ kind: Kustomization
 resources: [common.yaml, east, west, north]
 # Your registry: the image of `scripts/package`, or one of your own with the tools of your steps.
 images:
-  - {name: baton, newName: baton, newTag: 0.7.0}
+  - {name: baton, newName: baton, newTag: 0.8.0}

@@ -6,7 +6,7 @@ inputs:
     description: Git path patterns of the plans, templates, triggers, notifications and drills, one per line.
     required: true
   version:
-    description: The release to download, such as v0.7.0, if `baton` is not in PATH. Defaults to the tag of this action.
+    description: The release to download, such as v0.8.0, if `baton` is not in PATH. Defaults to the tag of this action.
   token:
     description: A token that may comment on pull requests.
     default: ${{ github.token }}

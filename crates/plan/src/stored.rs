@@ -15,7 +15,7 @@ use crate::since::Rules;
 pub const FIRST: u32 = 1;
 
 /// The newest cluster version that this Baton can write and apply.
-pub const NEWEST: u32 = 7;
+pub const NEWEST: u32 = 8;
 
 thread_local! {
     static VERSION: Cell<u32> = const { Cell::new(NEWEST) };
@@ -79,7 +79,7 @@ macro_rules! attributes {
     )*};
 }
 
-attributes!(since_2 = 2, since_3 = 3, since_4 = 4, since_5 = 5, since_6 = 6, since_7 = 7);
+attributes!(since_2 = 2, since_3 = 3, since_4 = 4, since_5 = 5, since_6 = 6, since_7 = 7, since_8 = 8);
 
 /// The cluster version in which the surrounding value was written. It takes no bytes, because the record's envelope has
 /// the version.
