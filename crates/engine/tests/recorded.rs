@@ -49,6 +49,11 @@ fn cluster_version_6_is_applied_as_by_its_release() {
     check_release("cc7d60e");
 }
 
+#[test]
+fn cluster_version_7_is_applied_as_by_its_release() {
+    check_release("4034e90");
+}
+
 fn read(name: &str) -> Vec<u8> {
     std::fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/recorded").join(name)).unwrap()
 }

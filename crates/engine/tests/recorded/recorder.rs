@@ -3,13 +3,17 @@
 
 mod agent;
 mod canary;
+mod counterexamples;
 mod datasets;
 mod faults;
 mod hints;
 mod keeper;
 mod laws;
 mod log;
+mod rescue;
+mod sample;
 mod script;
+mod search;
 mod server;
 mod world;
 
