@@ -2,13 +2,17 @@
 //!
 //! The order of the variants and fields is the format on disk: only append.
 
+mod driver;
+mod legacy;
+
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::driver::{Capability, Driver};
 use crate::plan::{Plan, Probe};
-use crate::stored::since_7;
+use crate::stored::{since_7, since_8};
 
 /// The parameter of a generated plan that names the primary's region.
 pub const FROM: &str = "from";
@@ -44,6 +48,8 @@ pub const RESCUE_SEEN: &str = "rescue-seen";
 
 /// The parameter of `status` that is `true` after `release`.
 pub const IS_RELEASED: &str = "is-released";
+/// The output of `release` with all that Baton leaves on the server. It has one sentence in each line.
+pub const REMAINS: &str = "remains";
 const KEEPER_PORT: u16 = 7005;
 
 /// The part of a service's file from which Baton keeps it serving.
@@ -79,6 +85,9 @@ pub struct Managed {
     /// The PgBouncers that Baton points at the primary.
     #[serde(with = "since_7")]
     pub poolers: Vec<Pooler>,
+    /// `None` if an older cluster has stored it. [`Managed::can`] answers for both.
+    #[serde(default, with = "since_8")]
+    pub driver: Option<Driver>,
 }
 
 /// The verbs of a rescue, and its time. Both verbs have the parameters of `status`, and those named `RESCUE_…`.
@@ -283,13 +292,6 @@ impl Managed {
         self.rpo_ms.is_some()
     }
 
-    /// Whether it has the driver `redis`. A stored service does not name its driver, but it has all of the driver's values.
-    pub fn is_redis(&self) -> bool {
-        self.sides.iter().all(|side| {
-            ["config", "socket", "tls-cert", "client-user"].iter().all(|name| side.values.contains_key(*name))
-        })
-    }
-
     /// Whether all of its sides should serve.
     pub fn is_active_active(&self) -> bool {
         self.has_plan(Job::Drain)
@@ -313,19 +315,6 @@ impl Managed {
     /// Whether a synchronous primary may stop waiting for a copy that is gone.
     pub fn may_commit_alone(&self) -> bool {
         self.sides.iter().all(|side| side.value("commit-alone") != "false")
-    }
-
-    /// Whether it was registered with the driver `postgres` of release 0.6, the only one with these values and no `examine`.
-    pub fn has_outdated_driver(&self) -> bool {
-        // A stored service does not name its driver, but it has all of the driver's values.
-        const OF_POSTGRES: &[&str] = &["keep-log", "lose-slots"];
-        const OF_REDIS_AND_MYSQL: &[&str] = &["config", "socket", "bin", "user", "password"];
-        let has_values = |side: &ManagedSide| {
-            [OF_POSTGRES, OF_REDIS_AND_MYSQL]
-                .iter()
-                .any(|names| names.iter().all(|name| side.values.contains_key(*name)))
-        };
-        self.examine.is_none() && self.sides.iter().all(has_values)
     }
 
     /// The side in a region.

@@ -363,4 +363,11 @@ changes! {
     UNDONE_RETURNS = 7 => doubts_undone_returns;
     /// A stop that was granted after an override waits for no activation.
     GRANTED_STOPS = 7 => keeps_granted_stops;
+
+    // Cluster version 8.
+
+    /// A managed service stores its driver, and only the capabilities of that decide whether a lower position means lost data.
+    STORED_DRIVERS = 8 => stores_drivers;
+    /// A finding about a way around the keeper is a gap in the fence. A move waits until `status` shows that such a side takes no writes.
+    FOUND_GAPS = 8 => finds_gaps;
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use baton_api as api;
 use baton_engine::{Route, State};
+use baton_plan::managed::Capability;
 use tokio::time::sleep;
 
 use super::pace::Pace;
@@ -35,7 +36,7 @@ impl Routes {
                     .and_then(|service| u32::try_from(service.read_lag_ms(region)? / 1000).ok());
                 let side = managed
                     .as_ref()
-                    .filter(|service| service.file.is_redis())
+                    .filter(|service| service.file.can(Capability::Sentinel))
                     .and_then(|service| service.file.side(region));
                 let redis = side
                     .into_iter()

@@ -1,6 +1,7 @@
 //! Records the answers of `status` and `examine`, the progress of other verbs, and the results of a rescue.
 
 use baton_plan::finding::Finding;
+use baton_plan::managed::Capability;
 
 use crate::log::{Answer, Moment, Reply, Stamp};
 use crate::managed::{PoolerState, ProgressReport, Status, Surroundings, Transfer, TransferResult};
@@ -18,7 +19,10 @@ impl State {
         let surroundings = Surroundings {
             is_open: service.file.has_data() && service.is_open(region),
             unserved_ms: service.unserved_after_ms(region, answer.as_ref().ok()),
-            has_exact_end: service.file.has_verbs_of_0_7(),
+            has_exact_end: match rules.stores_drivers() {
+                true => service.file.can(Capability::ExactPosition),
+                false => service.file.has_verbs_of_0_7(),
+            },
         };
         let was_promoting = service.record.is_promoting() && service.writer() == Some(region);
         self.services.change_managed(at, name, Some("its status"), |record| {

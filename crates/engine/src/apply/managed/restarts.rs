@@ -1,6 +1,6 @@
 //! Records the wish for a restart, and takes the steps that the pilot orders for it.
 
-use baton_plan::managed::Job;
+use baton_plan::managed::{Capability, Job};
 
 use crate::log::{Mode, Moment, Rejection, Request};
 use crate::managed::{Next, Phase, Restart, RestartEnd, RestartStep, Task, Topology, Turn};
@@ -81,7 +81,7 @@ impl State {
         } else if !maintains && service.topology == Topology::ActiveActive {
             "Baton cannot stop its servers; let the command `maintain` restart them, and give `--maintain`"
                 .to_owned()
-        } else if file.has_outdated_driver() {
+        } else if !file.can(Capability::Restart) {
             "it has the driver of an earlier release; apply its file again".to_owned()
         } else if let Some(other) = &file.beside {
             format!("it runs beside {other}; a restart or a move of that restarts it too")

@@ -8,9 +8,15 @@ use baton_plan::Automation;
 pub(super) fn usable_form(
     state: &State,
     old_agents: &[String],
-    new: Automation,
+    mut new: Automation,
     source: &str,
 ) -> Result<Automation, String> {
+    // The log would drop it, and the same file would then count as changed forever.
+    if let Automation::Service(service) = &mut new
+        && let Some(file) = service.managed.as_mut().filter(|_| !state.rules().stores_drivers())
+    {
+        file.driver = None;
+    }
     let Automation::Service(service) = &new else { return Ok(new) };
     let Some(file) = service.managed.as_ref().filter(|file| file.has_verbs_of_0_7()) else { return Ok(new) };
     let name = &service.about.name;

@@ -21,7 +21,7 @@ use crate::check::used_hosts::UsedHosts;
 use crate::check::values::{is_name, read_duration, read_duration_or_zero, read_keyword, read_name};
 use crate::duration::format;
 use crate::keys::{MANAGED_OBJECTIVES, SERVICE_SPEC};
-use crate::managed::{Job, Managed, ManagedSide, RescueSettings};
+use crate::managed::{self, Job, Managed, ManagedSide, RescueSettings};
 use crate::service::Service;
 
 /// The keys that only a service with `sides` has.
@@ -84,6 +84,7 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, hosts: &UsedHosts) -> 
         sides,
         rpo_ms,
         beside,
+        driver: Some(driver.map_or_else(|| managed::Driver::new(None, &[]), |driver| driver.stored())),
     };
     let regions = Vec::from_iter(managed.sides.iter().map(|side| side.region.clone()));
     Some(Service {

@@ -5,7 +5,7 @@ use crate::check::param;
 use crate::check::report::Diagnostics;
 use crate::check::values::read_keyword;
 use crate::document::{self, Node};
-use crate::managed::ManagedSide;
+use crate::managed::{self, Capability, ManagedSide};
 use crate::nearest::is_same;
 use crate::plan::Param;
 
@@ -20,6 +20,7 @@ const DRIVERS: [(&str, &str); 4] = [
 pub(super) const CLIENT_LOGIN: [(&str, &str); 2] = [("client-user", "user"), ("client-password", "password")];
 
 pub(super) struct Driver {
+    name: &'static str,
     pub(super) params: Vec<Param>,
     file: Node,
 }
@@ -32,8 +33,8 @@ pub(in crate::check::automation) fn driver_canary(name: &str) -> Option<Node> {
 
 /// Where to write a key that some driver takes as a value.
 pub(in crate::check) fn advice_for_value(key: &str) -> Option<String> {
-    DRIVERS.iter().find_map(|(_, source)| {
-        let params = Driver::parse(source)?.params;
+    DRIVERS.into_iter().find_map(|driver| {
+        let params = Driver::parse(driver)?.params;
         let name = params.into_iter().find(|param| is_same(&param.name, key))?.name;
         Some(format!("write it under `with`: `with: {{{name}: …}}`"))
     })
@@ -42,13 +43,19 @@ pub(in crate::check) fn advice_for_value(key: &str) -> Option<String> {
 impl Driver {
     /// The driver that `uses` names.
     pub(super) fn find(uses: Field<'_>) -> Option<Driver> {
-        Driver::parse(read_keyword(uses, &DRIVERS)?)
+        Driver::parse(read_keyword(uses, &DRIVERS.map(|driver| (driver.0, driver)))?)
     }
 
-    fn parse(source: &str) -> Option<Driver> {
+    fn parse((name, source): (&'static str, &str)) -> Option<Driver> {
         let file = document::parse(source).ok()?;
         let params = param::read(Field::top(file.child_node("params")?, &Diagnostics::default()));
-        Some(Driver { params, file })
+        Some(Driver { name, params, file })
+    }
+
+    /// The form in which a service stores it.
+    pub(super) fn stored(&self) -> managed::Driver {
+        let sentinel = self.file.child_node("sentinel").map(|_| Capability::Sentinel);
+        managed::Driver::new(Some(self.name), sentinel.as_slice())
     }
 
     /// Whether it is written in Rust, and knows its own defaults.
