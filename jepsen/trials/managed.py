@@ -128,7 +128,8 @@ def source_lost_during_a_copy(shop: Shop) -> None:
     with frozen(shop.east.process("checkpointer")):
         shop.cluster.baton("service", "pause", "shop")
         shop.west.stop()
-        make_folder(Path(f"{shop.west.data}.baton-rebuild"))
+        make_folder(shop.west.data / "baton.rebuild")
+        (shop.west.data / "global/pg_control").unlink()
         shop.cluster.baton("service", "resume", "shop")
         wait_for("the copy", lambda: shop.east.sql("SELECT 1 FROM pg_stat_progress_basebackup"))
         shop.world.power_off("east")
@@ -137,11 +138,13 @@ def source_lost_during_a_copy(shop: Shop) -> None:
 
 
 def wake_up_behind_the_fence(shop: Shop) -> None:
-    """The primary freezes, is cut off, and continues some seconds after the failover."""
+    """The primary freezes, is cut off, and continues some seconds after the failover. The client sends it nothing meanwhile."""
     shop.manage()
+    shop.client.turn.acquire()
     with frozen(*shop.east.pids()):
         wait_for("a canary that waits", lambda: shop.show()["health"] == "down")
         shop.world.cut("east")
+        shop.client.turn.release()
         shop.swap()
         wait_for("the failover", lambda: shop.client.side() == "west")
         await_seconds_of_writes(shop, 4)
@@ -160,15 +163,15 @@ def woken_up_alone(shop: Shop) -> None:
     wake_up_behind_the_fence(shop)
     shop.world.heal("east")
     shop.await_whole()
-    assert "woke up" in shop.cluster.baton("run", "logs", "shop-follow-2", "follow")
+    assert "discarded" in shop.cluster.baton("run", "logs", "shop-follow-2", "follow")
     assert not PAGES.exists(), PAGES.read_text()
 
 
 @group.trial(REWINDS)
 def woken_up_and_written_to(shop: Shop) -> None:
+    """A migration commits in the same moment as the canary."""
     wake_up_behind_the_fence(shop)
-    await_seconds_of_writes(shop, 3)
-    shop.east.run("psql", "-h", "@postgres", "-U", "postgres", "-c", "SELECT txid_current()")
+    shop.east.run("psql", "-h", "@postgres", "-U", "postgres", "-c", "ALTER TABLE writes ADD note text")
     shop.world.heal("east")
     shop.await_page("nobody has announced their loss")
     shop.cluster.baton("service", "discard", "shop", "east", "--reason", "a local job")

@@ -169,10 +169,10 @@ def started_during_its_rebuild(shop: Shop) -> None:
     lose_idle_primary(shop)
     data = shop.east.data
     shop.boot("east")
-    loop = f"while sleep 0.02; do [ ! -d {data}.baton-rebuild ] || {BIN}/postgres -D {data}; done 2>> {shop.east.log}"
+    loop = f"while sleep 0.02; do [ -e {data}/global/pg_control ] || {BIN}/postgres -D {data}; done 2>> {shop.east.log}"
     with running("east", *AS_POSTGRES, "sh", "-c", loop):
         shop.await_whole()
-    assert "invalid permissions" in shop.east.log.read_text()
+    assert "could not find the database system" in shop.east.log.read_text()
 
 
 @group.trial()
@@ -211,7 +211,7 @@ def old_content_lasts_through_a_copy(shop: Shop) -> None:
     wait_for("the old data", lambda: (side := shop.show()["sides"][0])["role"] == "stopped" and side["position"])
     shop.cluster.baton("automation", "on")
     shop.await_whole()
-    assert (shop.east.data / "renewed.crt").exists() and [*ROOT.glob("*.baton-log/*/directories/pg_log/crash")]
+    assert (shop.east.data / "renewed.crt").exists() and (shop.east.data / "pg_log/crash").exists()
 
 
 @group.trial(f"{REWINDS}restore_command='cp {ARCHIVE}/%f %p'")

@@ -12,11 +12,13 @@ from trials.trial import Group
 CALLS = ["rename", "mkdir", "rmdir", "symlink", "chmod", "fchmod", "copy_file_range", "unlink", "unlinkat"]
 # The old content has a thousand files, so later calls of one kind are sampled.
 MAX_IN_TURN = {"unlinkat": 5}
+OWN_FILES = ["log/dump.sql", "space/notes"]
+INNER_FILE = "a dump among the databases"
 LOST_ROW = "a row that only east has"
 
 
 class OldPrimary:
-    """East has crashed with a row that west lacks. It has a key, a tablespace, a slot, and its log on another volume."""
+    """East has crashed with a row that west lacks. It has a key, a tablespace, a slot, its log on another volume, and files of a person in all these places."""
 
     def __init__(self, world: World, settings: str, delete: str) -> None:
         self.world, self.disk, self.image = world, make_folder(ROOT / "east"), ROOT / "image"
@@ -26,6 +28,9 @@ class OldPrimary:
         self.west.control("stop")
         self.east.sql(f"INSERT INTO writes VALUES ('{LOST_ROW}'); SELECT pg_create_physical_replication_slot('baton_west')")
         run(*AS_POSTGRES, "tee", self.east.data / "east.key", text="secret")
+        for name in OWN_FILES:
+            run(*AS_POSTGRES, "tee", self.disk / name, text=name)
+        run(*AS_POSTGRES, "tee", self.east.data / "base/dump.sql", text=INNER_FILE)
         self.east.stop()
         self.west.start()
         self.west.control("promote")
@@ -54,7 +59,9 @@ class OldPrimary:
         wait_for("the rows of west", lambda: self.east.rows() == {"new"}, interval_s=0.05)
         assert (self.east.data / "east.key").read_text() == "secret"
         assert any(LOST_ROW.encode() in file.read_bytes() for file in self.disk.glob("*.baton-log/*/discarded/*"))
-        assert (self.east.data / "pg_wal").is_symlink() and not [*self.disk.glob("*/baton.[no]*")]
+        assert (self.east.data / "pg_wal").is_symlink() and not [*self.disk.glob("*/baton.[not]*"), *self.disk.glob("*/baton.rebuild")]
+        assert all((self.disk / name).read_text() == name for name in OWN_FILES)
+        assert any(file.read_text() == INNER_FILE for file in self.disk.glob("*.baton-log/*/directories/base/dump.sql"))
 
     def reset(self) -> None:
         self.kill_processes()

@@ -54,6 +54,11 @@ impl Values {
         self
     }
 
+    /// Whether a value exists, if only as an empty one.
+    pub(crate) fn is_given(&self, name: &str) -> bool {
+        self.0.contains_key(&variable_of(name))
+    }
+
     pub(crate) fn has(&self, flag: &str) -> bool {
         self.get(flag) == "true"
     }

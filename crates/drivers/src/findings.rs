@@ -98,6 +98,15 @@ pub(crate) fn of_unit(unit: &Unit) -> Option<Finding> {
     when(!unit.is_manageable(), FindingKind::Risk, "unit", &text)
 }
 
+pub(crate) fn is_loopback(host: &str) -> bool {
+    host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
+}
+
+/// Only `examine` learns which ports the keeper closes. The other verbs leave the findings about ports to it.
+pub(crate) fn knows_ports(values: &Values) -> bool {
+    values.is_given("protected-ports")
+}
+
 /// A further TCP port of a server.
 pub(crate) struct Listener<'a> {
     pub(crate) setting: &'a str,
@@ -107,24 +116,21 @@ pub(crate) struct Listener<'a> {
 
 /// The ports that the keeper leaves open. A port on loopback counts as a Unix socket, unless clients use loopback.
 pub(crate) fn of_listeners(values: &Values, listeners: &[Listener<'_>]) -> Vec<Finding> {
-    let is_local = |host: &str| host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
     let protected = values.list("protected-ports");
     let is_open = |Listener { port, addresses, .. }: &&Listener<'_>| {
-        let is_reached = is_local(values.get("host")) || !addresses.split(',').all(is_local);
+        let is_reached = is_loopback(values.get("host")) || !addresses.split(',').all(is_loopback);
         is_reached
             && !addresses.is_empty()
             && !["", "0", values.get("port")].contains(port)
             && !protected.contains(port)
     };
     let describe = |Listener { setting, port, .. }: &Listener<'_>| {
-        let service = values.service();
         let text = format!(
-            "its {setting} {port} would take writes after a failover; add `--protect {service}={port}` to the flags of its keeper, or turn that port off"
+            "its {setting} {port} would take writes after a failover, because its keeper does not close it yet; if that lasts, upgrade the keeper, or turn that port off"
         );
         Finding::new(FindingKind::Risk, finding::PORTS, &text).about(vec![(*port).to_owned()])
     };
-    // A side without a keeper has a problem of its own.
-    listeners.iter().filter(|_| !protected.is_empty()).filter(is_open).map(describe).collect()
+    listeners.iter().filter(|_| knows_ports(values)).filter(is_open).map(describe).collect()
 }
 
 /// Adds the finding that any host can have.

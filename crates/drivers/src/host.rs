@@ -7,4 +7,5 @@ pub(crate) mod files;
 pub(crate) mod owner;
 pub(crate) mod process;
 pub(crate) mod program;
+pub(crate) mod sockets;
 pub(crate) mod unit;

@@ -11,6 +11,7 @@
 //! | How do drivers and the agent's actions connect? | `net` |
 //! | How does a driver wait for an answer, and hold it or its failure? | `client`, `fields`, `failure` |
 //! | Which findings do drivers share, and which refuse a verb? | `findings` |
+//! | Which programs lead clients to a server's Unix socket, around its keeper? | `relays` |
 //! | How does a server without timelines name its history? | `lineage` |
 //! | What do `export` and `import` get and give? | `rescue` |
 //! | How does an agent send the canary of a driver? | `canary` |
@@ -35,6 +36,7 @@ mod pgbouncer;
 mod postgres;
 mod progress;
 mod redis;
+mod relays;
 mod rescue;
 mod runtime;
 pub mod sentinel;

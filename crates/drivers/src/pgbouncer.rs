@@ -5,6 +5,7 @@
 mod console;
 mod included;
 mod record;
+pub(crate) mod settings;
 
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
@@ -16,9 +17,11 @@ use tokio::time::timeout;
 
 use self::console::{Console, Database};
 use self::record::Record;
+use self::settings::Settings;
 use crate::call::{Outputs, Values};
 use crate::exit::one_line;
 use crate::host::owner::as_agent;
+use crate::host::process::Process;
 use crate::runtime::{block_on, holds_within};
 
 const HOLD_TIMEOUT: Duration = Duration::from_secs(15);
@@ -42,6 +45,24 @@ pub(crate) fn perform(verb: &str, values: &Values) -> Outputs {
     result.unwrap_or_else(|error| {
         vec![("failure", one_line(&format!("{error:#}")).chars().take(MAX_FAILURE_CHARS).collect())]
     })
+}
+
+/// Tells the poolers on a side's host that its server has changed its role. Each would otherwise go on reporting the role
+/// of its first login, and clients that ask for the primary would avoid it.
+pub(crate) fn renew_logins(side: &Values) {
+    let renew = |process: Process| {
+        let settings = Settings::of(process)
+            .filter(|settings| settings.targets().iter().any(|target| target.may_be(side)))?;
+        let (socket, port) = settings.socket();
+        process.as_its_user(|| Console { socket, port }.ask("RECONNECT")).err()
+    };
+    for process in
+        Process::all().filter(|process| process.name() == settings::PROGRAM && process.shares_network())
+    {
+        if let Some(error) = as_agent(|| renew(process)) {
+            eprintln!("warning: a pooler may report the earlier role of this server; restart it: {error:#}");
+        }
+    }
 }
 
 /// True once no transaction is left. A hold that has ended never begins again.

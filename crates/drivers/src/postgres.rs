@@ -4,13 +4,18 @@
 //! |---|---|
 //! | Where are the data and the programs? | `side` |
 //! | What do the server's files say? | `config`, `control`, `history`, `wal`; `stored` combines them |
+//! | Which files are the server's? | `layout` |
 //! | How does the driver ask a server? | `session`, `conninfo` |
 //! | Does the server run? How is it started and stopped? | `server`, `launcher` |
 //! | Which commits wait for a copy? Which slots does Baton keep? | `synchronous`, `slots` |
 //! | What would hurt in a move? | `examine`; `findings` decides, and `settings.txt` classes all settings |
-//! | How does a side become a copy? | `follow`, and its folder |
+//! | Would a copy serve the clients of its primary? | `compare`, `access` |
+//! | How does a side become a copy? | `follow`, and its folder; `login` chooses how it replicates |
+//! | What has Baton replaced? What ends after a killed verb? | `replaced`, `leftovers` |
 //! | What do the other verbs do? | the files with their names |
 
+mod access;
+mod compare;
 mod config;
 mod conninfo;
 mod control;
@@ -22,12 +27,16 @@ mod follow;
 mod history;
 mod import;
 mod launcher;
+mod layout;
+mod leftovers;
+mod login;
 mod prepare;
 mod promote;
 #[cfg(test)]
 mod recorded;
 mod rehearse;
 mod release;
+mod replaced;
 mod route;
 mod server;
 mod session;
@@ -52,13 +61,18 @@ use crate::rescue::{self, Transfer};
 pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
     let side = &Side::enter(values)?;
     let transfer = || as_agent(|| Transfer::open(&side.values));
-    let _lock =
-        matches!(verb, "promote" | "follow" | "start").then(|| rescue::lock(&side.data)).transpose()?;
+    let _lock = match verb {
+        "promote" | "follow" | "start" => rescue::lock(&side.data)?,
+        // A stop waits for no other verb.
+        "stop" => rescue::try_lock(&side.data).ok(),
+        _ => None,
+    };
     match verb {
         "status" => return status::status(side),
-        "examine" => return examine::find(side).map(crate::findings::outputs),
+        "examine" => return examine::examine(side),
         "follow" => return follow::follow(side),
         "rehearse" => return rehearse::rehearse(side),
+        "release" => return release::release(side),
         "stop" => return stop::stop(side),
         "export" => return export::export(side, &transfer()?),
         "import" => import::import(side, &transfer()?)?,
@@ -67,7 +81,6 @@ pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
         "prepare" => prepare::prepare(side)?,
         "synchronize" => synchronous::synchronize(side)?,
         "guard" => boot_guard::install(&side.values, launcher::Launcher::find(side)?.unit)?,
-        "release" => release::release(side)?,
         "route" => route::route(side)?,
         _ => refuse!("the driver postgres has no command {verb:?}; upgrade this agent"),
     }

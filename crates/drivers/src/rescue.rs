@@ -80,8 +80,8 @@ pub(crate) fn lock(data: &Path) -> Result<Option<File>> {
     Ok(is_locked.then_some(directory))
 }
 
-/// The lock of `import`, which waits for no other verb.
-pub(crate) fn lock_for_import(data: &Path) -> Result<File> {
+/// The same lock, if no other verb has it.
+pub(crate) fn try_lock(data: &Path) -> Result<File> {
     let directory = File::open(data)?;
     directory.try_lock().with_context(|| format!("cannot lock {}", data.display()))?;
     Ok(directory)

@@ -10,6 +10,8 @@ use serde::{Deserialize, Serialize};
 pub const OUTPUT: &str = "findings";
 /// The name of a finding whose objects are ports. The keeper of the side then protects them too.
 pub const PORTS: &str = "ports";
+/// The name of a finding about a program that leads clients around the keeper, and whose port the keeper may not simply close.
+pub const RELAY: &str = "relay";
 /// The name of a finding that makes Baton call `guard`.
 pub const BOOT_GUARD: &str = "boot-guard";
 /// The name of a finding about another program that fails the server over. Baton refuses a new service with it.
@@ -150,6 +152,11 @@ impl Finding {
         has(&self.name)
             || has_objects && !self.objects.is_empty()
             || self.name == "logical-slots" && value("lose-slots") == "true"
+    }
+
+    /// Whether it names a way on which clients could write to a side that its keeper has closed.
+    pub fn is_gap(&self) -> bool {
+        [PORTS, RELAY].contains(&self.name.as_str())
     }
 
     /// Its text, and how a file accepts it.

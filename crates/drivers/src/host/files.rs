@@ -1,7 +1,7 @@
 //! Files that survive a power cut, with errors that name them.
 
 use std::fs::{self, DirBuilder, File, Permissions};
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, ErrorKind, Read, Write};
 use std::os::unix::fs::{
     DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt, PermissionsExt, lchown, symlink,
 };
@@ -171,6 +171,45 @@ pub(crate) fn copy(from: &Path, to: &Path) -> Result<()> {
     sync_parent(to)
 }
 
+/// The mount points at or below these paths. A link leads to none.
+pub(crate) fn mounts_within(paths: &[PathBuf]) -> Result<Vec<PathBuf>> {
+    let paths = Vec::from_iter(
+        paths.iter().filter(|path| !path.is_symlink() && path.is_dir()).flat_map(fs::canonicalize),
+    );
+    if paths.is_empty() {
+        return Ok(Vec::new());
+    }
+    let table = read("/proc/self/mountinfo".as_ref())?.context("cannot list the mounts")?;
+    Ok(parse_mounts(&table).filter(|mount| paths.iter().any(|path| mount.starts_with(path))).collect())
+}
+
+fn parse_mounts(table: &str) -> impl Iterator<Item = PathBuf> {
+    const ESCAPES: [(&str, &str); 4] = [(r"\040", " "), (r"\011", "\t"), (r"\012", "\n"), (r"\134", "\\")];
+    let points = table.lines().filter_map(|line| line.split(' ').nth(4));
+    points.map(|point| {
+        ESCAPES.iter().fold(point.to_owned(), |text, (code, sign)| text.replace(code, sign)).into()
+    })
+}
+
+/// Whether two files have the same bytes. It reads them piece by piece.
+pub(crate) fn have_same_bytes(one: &Path, other: &Path) -> bool {
+    const PIECE_BYTES: u64 = 1 << 20;
+    let piece = |file: &File| {
+        let mut bytes = Vec::new();
+        file.take(PIECE_BYTES).read_to_end(&mut bytes).ok().map(|_| bytes)
+    };
+    let compare = || {
+        let (one, other) = (File::open(one).ok()?, File::open(other).ok()?);
+        loop {
+            let (own, others) = (piece(&one)?, piece(&other)?);
+            if own != others || own.is_empty() {
+                return Some(own == others);
+            }
+        }
+    };
+    [one, other].iter().all(|path| !path.is_symlink() && path.is_file()) && compare() == Some(true)
+}
+
 pub(crate) fn free_bytes(path: &Path) -> Result<u64> {
     let disk = rustix::fs::statvfs(path)
         .with_context(|| format!("cannot measure the disk of {}", path.display()))?;
@@ -181,4 +220,19 @@ pub(crate) fn free_bytes(path: &Path) -> Result<u64> {
 pub(crate) fn used_bytes(path: &Path) -> u64 {
     let files = walkdir::WalkDir::new(path).into_iter().filter_map(|entry| entry.ok()?.metadata().ok());
     files.map(|file| file.len()).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_mount_is_found_below_a_directory_and_not_behind_a_link() {
+        let folder = tempfile::tempdir().unwrap();
+        let link = folder.path().join("link");
+        symlink("/", &link).unwrap();
+        assert!(mounts_within(&["/".into()]).unwrap().contains(&"/proc".into()));
+        assert!(mounts_within(&[link, folder.path().to_owned()]).unwrap().is_empty());
+        assert!(parse_mounts(r"36 35 98:0 / /my\040data rw - ext4 /dev/a rw").eq([Path::new("/my data")]));
+    }
 }

@@ -6,7 +6,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use nix::unistd::{Gid, ROOT, Uid, User, getresuid, initgroups, setgid, setresuid};
+use nix::unistd::{Gid, ROOT, Uid, User, getgroups, getresuid, initgroups, setgid, setgroups, setresuid};
 
 /// Becomes this user if the agent runs as root. Programs that the verb starts cannot become root again.
 pub(crate) fn assume(name: &str) -> Result<()> {
@@ -35,11 +35,12 @@ pub(super) fn as_user<T>(user: &str, work: impl FnOnce() -> Result<T>) -> Result
     if !Uid::effective().is_root() {
         return work();
     }
-    let group = Gid::current();
+    let (group, groups) = (Gid::current(), getgroups()?);
     assume(user)?;
     let result = work();
     setresuid(ROOT, ROOT, ROOT)?;
     setgid(group)?;
+    setgroups(&groups)?;
     result
 }
 

@@ -1,8 +1,10 @@
 //! The processes of a server.
 
-use std::fs;
+use std::fs::{self, File};
+use std::io::Read;
 use std::path::{Path, PathBuf};
 
+use rustix::fs::{Mode, OFlags, ResolveFlags, openat2};
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::files;
@@ -94,6 +96,41 @@ impl Process {
 
     pub(crate) fn title(self) -> String {
         self.read("cmdline").replace('\0', " ").trim().to_owned()
+    }
+
+    pub(crate) fn arguments(self) -> Vec<String> {
+        self.read("cmdline").split_terminator('\0').map(str::to_owned).collect()
+    }
+
+    /// The inodes of its sockets. Only root and its own user can see them.
+    pub(crate) fn sockets(self) -> Vec<u32> {
+        let files = fs::read_dir(self.path("fd")).into_iter().flatten().flatten();
+        let inode =
+            |target: PathBuf| target.to_str()?.strip_prefix("socket:[")?.strip_suffix(']')?.parse().ok();
+        files.filter_map(|file| inode(fs::read_link(file.path()).ok()?)).collect()
+    }
+
+    /// Opens a path as the process sees it, which differs in a container.
+    pub(crate) fn open(self, path: &Path, flags: OFlags) -> Option<File> {
+        let (root, path) = (File::open(self.path("root")).ok()?, self.directory()?.join(path));
+        let flags = flags | OFlags::CLOEXEC;
+        openat2(root, path, flags, Mode::empty(), ResolveFlags::IN_ROOT).ok().map(File::from)
+    }
+
+    /// The text of one of its files with settings.
+    pub(crate) fn read_settings(self, path: &Path) -> Option<String> {
+        const MAX_BYTES: u64 = 4 << 20;
+        self.open(path, OFlags::PATH)?
+            .metadata()
+            .ok()
+            .filter(|found| found.is_file() && found.len() <= MAX_BYTES)?;
+        let mut bytes = Vec::new();
+        self.open(path, OFlags::RDONLY | OFlags::NONBLOCK)?.take(MAX_BYTES).read_to_end(&mut bytes).ok()?;
+        Some(String::from_utf8_lossy(&bytes).into_owned())
+    }
+
+    pub(crate) fn is_baton(self) -> bool {
+        self.name().starts_with("baton") || files::is_same(&self.path("exe"), "/proc/self/exe".as_ref())
     }
 
     pub(crate) fn unit(self) -> Option<String> {

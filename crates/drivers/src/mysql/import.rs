@@ -17,7 +17,7 @@ use super::state::{State, Thread};
 use crate::exit::refuse;
 use crate::host::owner::as_owner_of;
 use crate::host::{discard, files};
-use crate::rescue::{IMPORTED, Transfer, lock_for_import};
+use crate::rescue::{IMPORTED, Transfer, try_lock};
 
 const MAX_CONTENTS_BYTES: u64 = 1 << 20;
 
@@ -64,7 +64,7 @@ pub(super) fn import(side: &Side, transfer: &Transfer) -> Result<()> {
         read_contents(&transfer.file).context("the rescued log is incomplete")?;
     let session = &mut Session::local(side)?;
     let data = PathBuf::from(session.get("@@datadir")?);
-    let _lock = lock_for_import(&data)?;
+    let _lock = try_lock(&data)?;
     let mut state = State::read(session)?;
     count_imported(side, session, &mut state)?;
     transfer.require_lineage(&state.promotion.lineage)?;

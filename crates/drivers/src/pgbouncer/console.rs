@@ -28,8 +28,8 @@ const SHORT_LOGIN: (&str, &str) = ("client_login_timeout", "1.001");
 const SETTING_DELAY: Duration = Duration::from_millis(500);
 
 pub(super) struct Console<'a> {
-    socket: &'a str,
-    port: u16,
+    pub(super) socket: &'a str,
+    pub(super) port: u16,
 }
 
 pub(super) struct Database {

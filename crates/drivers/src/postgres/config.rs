@@ -8,7 +8,7 @@ use anyhow::{Result, ensure};
 use super::side::Side;
 use crate::host::files;
 
-const AUTO_CONF: &str = "postgresql.auto.conf";
+pub(super) const AUTO_CONF: &str = "postgresql.auto.conf";
 /// The server's own limit.
 const MAX_DEPTH: usize = 10;
 pub(super) const TARGETS: [&str; 5] = [
@@ -108,19 +108,27 @@ pub(super) fn format_line(name: &str, value: &str) -> String {
 pub(super) struct AutoConf(Vec<Vec<u8>>);
 
 impl AutoConf {
-    pub(super) fn edit(side: &Side, change: impl FnOnce(&mut AutoConf)) -> Result<()> {
+    pub(super) fn read(side: &Side) -> Result<AutoConf> {
         let path = side.file(AUTO_CONF);
         let bytes = files::optional(fs::read(&path), &path)?.unwrap_or_default();
-        let old = Vec::from_iter(
-            bytes.split(|byte| *byte == b'\n').filter(|line| !line.is_empty()).map(<[u8]>::to_vec),
-        );
+        Ok(AutoConf(
+            bytes.split(|byte| *byte == b'\n').filter(|line| !line.is_empty()).map(<[u8]>::to_vec).collect(),
+        ))
+    }
+
+    pub(super) fn has(mut self, is_it: impl Fn(&str, &str) -> bool) -> bool {
+        self.remove(is_it).is_some()
+    }
+
+    pub(super) fn edit(side: &Side, change: impl FnOnce(&mut AutoConf)) -> Result<()> {
+        let AutoConf(old) = AutoConf::read(side)?;
         let mut new = AutoConf(old.clone());
         change(&mut new);
         if new.0 == old {
             return Ok(());
         }
         new.0.push(Vec::new());
-        files::write(&path, &new.0.join(&b'\n'))
+        files::write(&side.file(AUTO_CONF), &new.0.join(&b'\n'))
     }
 
     /// Removes the lines that `is_it` selects by their name and value, and returns the last value.

@@ -56,6 +56,16 @@ impl Conninfo {
         self.0.get(key).map(String::as_str)
     }
 
+    /// libpq takes the name of the account if a login has none.
+    pub(super) fn user(&self) -> String {
+        self.get("user").map_or_else(|| owner::account().0, str::to_owned)
+    }
+
+    /// Any other login may get its password from the server's environment.
+    pub(super) fn has_password(&self) -> bool {
+        self.get("password").or(self.get("passfile")).is_some()
+    }
+
     /// An empty value removes the key.
     pub(super) fn with(mut self, key: &str, value: &str) -> Conninfo {
         self.0.insert(key.to_owned(), value.to_owned());
@@ -79,9 +89,14 @@ impl Conninfo {
         command
     }
 
-    /// Logs in as a standby would. Only libpq knows all of its ways, and the files that the string names are relative to the data.
+    /// Logs in as a standby would, which looks its password up under the database `replication`.
+    /// Only libpq knows all of its ways, and the files that the string names are relative to the data.
     pub(super) fn try_replication(&self, side: &Side) -> Result<()> {
-        let mut psql = self.clone().with("replication", "true").program(side, "psql", "-d");
+        let mut psql = self
+            .clone()
+            .with("replication", "true")
+            .with("dbname", "replication")
+            .program(side, "psql", "-d");
         if side.data.is_dir() {
             psql.current_dir(&side.data);
         }
@@ -156,7 +171,12 @@ pub(super) fn password(side: &Side, address: &Address) -> String {
     let file = files::read(&owner::account().1.join(".pgpass")).ok().flatten().unwrap_or_default();
     let host = if address.host.starts_with(['/', '@']) { "localhost" } else { &address.host };
     let wanted = [host, &address.port.to_string(), "postgres", side.values.get("user")];
-    file.lines().find_map(|line| password_in(line, wanted)).unwrap_or_default()
+    find_password(&file, wanted).unwrap_or_default()
+}
+
+/// The password in the text of a passfile for a host, a port, a database and a user.
+pub(super) fn find_password(file: &str, wanted: [&str; 4]) -> Option<String> {
+    file.lines().find_map(|line| password_in(line, wanted))
 }
 
 fn password_in(line: &str, wanted: [&str; 4]) -> Option<String> {
@@ -167,16 +187,24 @@ fn password_in(line: &str, wanted: [&str; 4]) -> Option<String> {
     Some(split_escaped(rest?, |sign| sign == ':').0)
 }
 
-/// Has the password of `user`, for a standby that has no other login.
+/// Has the password for a standby whose own passfile lacks it.
 pub(super) const PASSFILE: &str = "baton.pgpass";
 
-pub(super) fn write_passfile(side: &Side, password: &str) -> Result<()> {
-    let (file, line) =
-        (side.file(PASSFILE), format!("*:*:*:*:{}\n", password.replace('\\', "\\\\").replace(':', "\\:")));
-    if files::read(&file)?.as_ref() != Some(&line) {
-        files::write(&file, line.as_bytes())?;
-    }
-    Ok(())
+/// Replaces the password of one user in that file. The standby may still use another user's.
+pub(super) fn write_passfile(side: &Side, user: &str, password: &str) -> Result<()> {
+    let escape = |text: &str| text.replace('\\', "\\\\").replace(':', "\\:");
+    let (file, start) = (side.file(PASSFILE), format!("*:*:*:{}:", escape(user)));
+    let old = files::read(&file)?.unwrap_or_default();
+    let others = old.lines().filter(|line| !line.starts_with(&start)).map(|line| format!("{line}\n"));
+    let new = format!("{start}{}\n{}", escape(password), String::from_iter(others));
+    if new == old { Ok(()) } else { files::write(&file, new.as_bytes()) }
+}
+
+/// Removes the passwords of all other users from that file.
+pub(super) fn keep_password(side: &Side, user: &str) -> Result<()> {
+    let text = files::read(&side.file(PASSFILE))?.unwrap_or_default();
+    let line = text.lines().find(|line| password_in(line, ["", "", "", user]).is_some());
+    line.map_or(Ok(()), |line| files::write(&side.file(PASSFILE), format!("{line}\n").as_bytes()))
 }
 
 #[cfg(test)]

@@ -1,6 +1,8 @@
 //! The verb `examine`. It collects facts. It changes only Baton's copy of a password that has been replaced,
-//! and the mark of a partial segment that jams the archiver.
+//! the mark of a partial segment that jams the archiver, and the files that Baton has left.
 
+use std::fs;
+use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 
 use anyhow::{Result, ensure};
@@ -8,21 +10,36 @@ use baton_plan::finding::{Finding, FindingKind, IS_NEW};
 use rustix::fs::{Access, access};
 use rustix::io::Errno;
 
+use super::compare::{self, library_files};
 use super::conninfo::{Conninfo, PASSFILE, write_passfile};
 use super::findings::{self, Server};
-use super::follow::find_unarchived;
+use super::follow::{ServerDirectory, find_unarchived};
 use super::launcher::Launcher;
+use super::login::{CONNINFO, is_superusers};
 use super::session::{NoLogin, Session};
-use super::side::Side;
-use super::slots;
-use crate::call::Address;
+use super::side::{REFUSED_MODE, STANDBY_SIGNAL, Side};
+use super::{leftovers, slots};
+use crate::call::{Address, Outputs};
 use crate::exit::one_line;
-use crate::findings::{about, of_rival};
+use crate::findings::{about, of_rival, when};
 use crate::host::process::Process;
 use crate::host::unit::{Unit, has_systemd};
 use crate::host::{boot_guard, files};
+use crate::pgbouncer::settings::SOCKET_PREFIX;
+use crate::relays;
 
 const PROGRAMS: [&str; 6] = ["postgres", "psql", "pg_ctl", "pg_controldata", "pg_basebackup", "pg_rewind"];
+
+pub(super) fn examine(side: &Side) -> Result<Outputs> {
+    let findings = find(side)?;
+    if !side.values.has(IS_NEW)
+        && (side.is_receiving() || !side.file(STANDBY_SIGNAL).exists())
+        && let Err(error) = leftovers::remove_files(side)
+    {
+        eprintln!("warning: {error:#}");
+    }
+    Ok(crate::findings::outputs(findings))
+}
 
 /// A standby is compared with its primary, so this fails without one, and the earlier findings stand.
 pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
@@ -37,22 +54,24 @@ pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
     let mut all = of_host(&launcher)?;
     all.extend(rival(side));
     all.extend(of_main_file(&launcher, own.settings.get("config_file")));
-    all.extend(missing_libraries(&launcher, &session, &own)?);
+    all.extend(missing_libraries(&launcher, &session)?);
     all.extend(findings::of_server(side, &own)?);
+    all.extend(relays::find(&side.values, &sockets(side, &own)));
     all.extend(of_archive(side, &session, &own)?);
     if own.is_standby {
         let address = side.values.primary()?;
-        all.extend(findings::of_copy(side, &own, &read_server(side, &Session::open(side, &address)?)?)?);
-        all.extend(unlogged_tables(side, &session)?);
+        let primary = Session::open(side, &address)?;
+        all.extend(findings::of_copy(side, &own, &read_server(side, &primary)?)?);
+        all.extend(compare::find(side, &session, &primary)?);
         all.extend(replication(side, &address)?);
+        let login = Conninfo::parse(own.settings.get(CONNINFO))?;
         if side.file(PASSFILE).exists()
+            && is_superusers(side, &login)
             && let Some(password) = Conninfo::of_driver(side, &address).get("password")
         {
-            write_passfile(side, password)?;
+            write_passfile(side, &login.user(), password)?;
         }
-        let login = Conninfo::parse(own.settings.get("primary_conninfo"))?;
-        // A password in the server's own environment cannot be tried here.
-        if login.get("password").or(login.get("passfile")).is_some()
+        if login.has_password()
             && let Err(error) = login.try_replication(side)
         {
             all.push(Finding::new(
@@ -68,6 +87,16 @@ pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
         all.extend(replication(side, &copy)?);
     }
     Ok(all)
+}
+
+fn sockets(side: &Side, own: &Server) -> Vec<PathBuf> {
+    let file = format!("{SOCKET_PREFIX}{}", own.settings.get("port"));
+    let directories = findings::split_list(own.settings.get("unix_socket_directories")).into_iter();
+    directories
+        .map(|directory| {
+            if directory.starts_with('@') { directory.into() } else { side.file(&directory) }.join(&file)
+        })
+        .collect()
 }
 
 pub(super) fn rival(side: &Side) -> Option<Finding> {
@@ -119,16 +148,17 @@ fn skip_partial(side: &Side, file: &str) -> bool {
 
 /// A lost primary that was promoted from the same data has archived files with the same names.
 fn of_failing_file(file: &str) -> Finding {
-    let (kind, advice) = match file.rsplit_once('.') {
-        Some((timeline, "history")) => (
-            FindingKind::Risk,
-            format!(
-                "if the archive has files of a lost primary that begin with {timeline}, move them away, and give all sides a restore_command"
-            ),
-        ),
-        _ => (FindingKind::Note, "its own log file has the cause".to_owned()),
-    };
-    Finding::new(kind, "archiver", &format!("the server cannot archive {file}, so its log grows; {advice}"))
+    let text =
+        format!("its archive_command fails for {file}, so its log grows; its own log file has the cause");
+    match file.rsplit_once('.') {
+        Some((timeline, "history")) => {
+            let advice = format!(
+                "If the archive has that file from a lost primary, move the files that begin with {timeline} away, and give all sides a restore_command"
+            );
+            Finding::new(FindingKind::Risk, "archiver", &format!("{text}. {advice}"))
+        }
+        _ => Finding::new(FindingKind::Note, "archiver", &text),
+    }
 }
 
 fn read_server(side: &Side, session: &Session) -> Result<Server> {
@@ -184,6 +214,24 @@ fn of_host(launcher @ Launcher { side, unit, .. }: &Launcher<'_>) -> Result<Vec<
     all.extend(about(FindingKind::Risk, "unreadable-files", unreadable.map(|path| files::name(&path).to_owned()).collect(), |names| {
         format!("it could neither be rebuilt nor copied, because its user cannot read {names} in {side}; move that away")
     }));
+    let mode = fs::metadata(&side.data)?.mode();
+    let text = format!(
+        "the server would not start again, because {side} has the mode {:o}; run chmod 700 on it",
+        mode & 0o7777
+    );
+    all.extend(when(mode & REFUSED_MODE != 0, FindingKind::Fragile, "mode", &text));
+    let mounts =
+        ServerDirectory::all(side)?.iter().map(ServerDirectory::mounts).collect::<Result<Vec<_>>>()?.concat();
+    all.extend(about(
+        FindingKind::Risk,
+        "mounts",
+        mounts.iter().map(|mount| mount.display().to_string()).collect(),
+        |names| {
+            format!(
+                "it could not be rebuilt, because a volume is mounted at {names}; use a tablespace instead"
+            )
+        },
+    ));
     if let Some(unit) = unit {
         all.extend(crate::findings::of_unit(unit));
         all.extend(boot_guard::finding(unit)?);
@@ -200,18 +248,14 @@ fn of_host(launcher @ Launcher { side, unit, .. }: &Launcher<'_>) -> Result<Vec<
 }
 
 /// The libraries that the next start would not find.
-fn missing_libraries(launcher: &Launcher<'_>, session: &Session, own: &Server) -> Result<Option<Finding>> {
+fn missing_libraries(launcher: &Launcher<'_>, session: &Session) -> Result<Option<Finding>> {
     // The finding `settings` covers an error.
     let Ok(wanted) = launcher.setting("shared_preload_libraries") else { return Ok(None) };
-    let standard: String = session.get("SELECT setting FROM pg_config WHERE name = 'PKGLIBDIR'")?;
-    let exists = |name: &str| {
-        let mut paths = own.settings.get("dynamic_library_path").split(':').map(|directory| {
-            PathBuf::from_iter([directory, name].map(|part| part.replace("$libdir", &standard)))
-        });
-        paths.any(|path| path.exists() || path.with_added_extension("so").exists())
-    };
-    let missing = findings::libraries(&wanted).into_iter().filter(|name| !exists(name));
-    Ok(about(FindingKind::Fragile, "libraries", missing.collect(), |names| {
+    let mut missing = Vec::new();
+    for name in findings::split_list(&wanted) {
+        missing.extend((!library_files(session, &name)?.iter().any(|path| path.exists())).then_some(name));
+    }
+    Ok(about(FindingKind::Fragile, "libraries", missing, |names| {
         format!("the server would not start again; install {names}, or correct shared_preload_libraries")
     }))
 }
@@ -219,28 +263,4 @@ fn missing_libraries(launcher: &Launcher<'_>, session: &Session, own: &Server) -
 pub(super) fn is_disk_full(side: &Side) -> Result<bool> {
     const SEGMENT_BYTES: u64 = 16 << 20;
     Ok(files::free_bytes(&side.data)?.min(files::free_bytes(&side.file("pg_wal"))?) < SEGMENT_BYTES)
-}
-
-/// A standby has the catalogues too, and a session there keeps nobody from dropping or copying a database.
-fn unlogged_tables(side: &Side, session: &Session) -> Result<Option<Finding>> {
-    let databases: Vec<String> = session.get("ARRAY(SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate AND datconnlimit <> -2 ORDER BY 1)")?;
-    let mut tables = Vec::new();
-    for database in databases {
-        let sql = "ARRAY(SELECT concat_ws('.', current_database(), relnamespace::regnamespace, relname) FROM pg_class
-            WHERE relpersistence = 'u' AND (relkind = 'r' OR relkind = 'S' AND NOT EXISTS (SELECT FROM pg_depend WHERE objid = pg_class.oid AND deptype IN ('a', 'i')))
-            ORDER BY 1 LIMIT 1000)";
-        match Session::open_database(side, &session.address, &database) {
-            Err(error) if error.kind == NoLogin::Rejected => {
-                return Ok(Some(Finding::new(
-                    FindingKind::Volatile,
-                    "unlogged-tables",
-                    &format!("a move would empty any unlogged tables of {database}, and Baton {error}"),
-                )));
-            }
-            session => tables.extend(session?.get::<Vec<String>>(sql)?),
-        }
-    }
-    Ok(about(FindingKind::Volatile, "unlogged-tables", tables, |names| {
-        format!("a move would empty the unlogged tables {names}; use ALTER TABLE … SET LOGGED")
-    }))
 }

@@ -7,7 +7,6 @@ use serde::Deserialize;
 
 use super::config::TARGETS;
 use super::control::{LIMITS, low_limit};
-use super::launcher::is_temporary;
 use super::side::Side;
 use super::slots::{AWAITED_SLOTS, PREFIX, Slot};
 use super::synchronous::{Awaited, STANDBY_NAMES};
@@ -32,7 +31,7 @@ pub(super) struct Server {
     pub(super) slots: Vec<Slot>,
 }
 
-pub(super) fn libraries(setting: &str) -> Vec<String> {
+pub(super) fn split_list(setting: &str) -> Vec<String> {
     setting.split_terminator(',').map(|name| name.trim_matches([' ', '"']).to_owned()).collect()
 }
 
@@ -56,7 +55,6 @@ pub(super) fn of_server(side: &Side, own: &Server) -> Result<Vec<Finding>> {
         (settings.number("server_version_num")? / 10_000, side.values.list("sides").len() as u64);
     let foreign_slots =
         own.slots.iter().filter(|slot| !slot.is_temporary && !slot.name.starts_with(PREFIX)).count() as u64;
-    let leftovers = settings.0.iter().filter(|(name, value)| is_temporary(name, value));
     let all = [
         when(Awaited::parse(names).count > 1, Unfit, STANDBY_NAMES, &format!("its commits would wait for {names}, and Baton provides one standby; lower {STANDBY_NAMES}")),
         when(waits && settings.get("allow_alter_system") == "off", Unfit, "allow_alter_system", "its commits could not go on without a standby, because allow_alter_system is off; turn it on"),
@@ -76,7 +74,6 @@ pub(super) fn of_server(side: &Side, own: &Server) -> Result<Vec<Finding>> {
         }).filter(|_| !own.is_standby),
         of_pending(&side.values, own.pending.0.keys().cloned().collect()),
         about(Fragile, "pg_hba", own.wrong_lines.clone(), |lines| format!("the server would not start again; correct {lines}")),
-        about(Risk, "leftovers", leftovers.map(|(name, _)| name.clone()).collect(), |names| format!("an interrupted step has changed {names}; remove the last such line from postgresql.auto.conf, and reload")),
         about(Risk, "tablespaces", own.inner_tablespaces.clone(), |names| format!("it could not be rebuilt, because the tablespaces {names} are inside its data directory; move them out")),
     ];
     Ok(all.into_iter().flatten().collect())
@@ -94,7 +91,7 @@ pub(super) fn of_copy(side: &Side, own: &Server, primary: &Server) -> Result<Vec
             &format!("{harm}, because {name} is {value} here and {other} on the primary; make them the same"),
         )
     };
-    let libraries = |server: &Server| libraries(server.settings.get("shared_preload_libraries"));
+    let libraries = |server: &Server| split_list(server.settings.get("shared_preload_libraries"));
     let missing_libraries = libraries(primary).into_iter().filter(|name| !libraries(own).contains(name));
     let is_lasting = |slot: &&Slot| slot.is_logical && slot.is_valid && !slot.is_temporary;
     let is_copied = |slot: &&Slot| own.slots.iter().filter(is_lasting).any(|own| own.name == slot.name);

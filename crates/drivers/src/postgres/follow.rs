@@ -7,14 +7,17 @@
 //! | find commits whose loss nobody has announced | `late_commits` |
 //! | save all that exists only here | `save` |
 //! | get the new content | `rewind`, `copy` |
-//! | put it in place; no other file deletes data | `replace` |
+//! | put it in place | `rebuild`; only `directory` deletes data |
 //! | give the server its settings, and wait until it streams | `standby` |
+//! | continue the rebuild of an earlier release | `legacy` |
 
 mod copy;
+mod directory;
 mod late_commits;
+mod legacy;
 mod primary;
+mod rebuild;
 mod rejoin;
-mod replace;
 mod rewind;
 mod save;
 mod standby;
@@ -24,23 +27,26 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 
 pub(super) use self::copy::{base_backup, tablespaces};
+pub(super) use self::directory::ServerDirectory;
 use self::primary::Primary;
-use self::rejoin::{Rejoin, RejoinMethod};
-use self::replace::Rebuild;
-pub(super) use self::replace::remove_unfinished_copy;
+use self::rebuild::Rebuild;
+pub(super) use self::rebuild::forget as forget_rebuild;
+use self::rejoin::{Facts, Rejoin, RejoinMethod};
 use self::save::Saved;
-pub(super) use self::save::find_unarchived;
+pub(super) use self::save::{find_unarchived, place_beside};
 use self::standby::Standby;
-use super::control::Control;
 use super::launcher::Launcher;
+use super::layout::Place;
 use super::server::Phase;
 use super::side::{STANDBY_SIGNAL, Side};
+use super::slots;
 use super::stop::clear_targets;
 use super::stored::{Stored, damage_marker};
 use super::synchronous::STANDBY_NAMES;
 use crate::call::Outputs;
 use crate::exit::{refusal, refuse};
 use crate::host::files;
+use crate::pgbouncer::renew_logins;
 use crate::progress::Progress;
 use crate::runtime::holds_within;
 
@@ -51,43 +57,47 @@ pub(super) fn follow(side: &Side) -> Result<Outputs> {
     Progress::begin("comparing the servers", None);
     side.require_visible_server()?;
     let primary = &Primary::ask(side).map_err(|error| refusal(format!("{error:#}")))?;
+    legacy::adopt(side)?;
+    rebuild::forget(side)?;
     let launcher = &Launcher::find(side)?;
-    let method = match Rebuild::resume(launcher) {
-        Some(rebuild) => {
-            // A person may have filled the directory since.
-            if let Ok(control) = Control::read(side) {
-                require_same_database(side, primary, &control)?;
-            }
-            replace(launcher, primary, rebuild, None)?
-        }
-        None if let Some(saved) = Saved::if_empty(side)? => {
-            replace(launcher, primary, Rebuild::new(launcher, saved), None)?
-        }
+    // No rebuild could mend the settings, and the old content would be gone. A new disk gets those of the primary.
+    if launcher.main_file().exists() {
+        launcher.setting("port").map_err(|error| refusal(format!("{error:#}")))?;
+    }
+    let method = match Saved::earlier(side)? {
+        Some(saved) => replace(launcher, primary, saved, None)?,
         None => rejoin(launcher, primary)?,
     };
-    replace::remove_old_content(side)?;
+    renew_logins(&side.values);
+    ServerDirectory::all(side)?.iter().try_for_each(|directory| directory.remove_leftovers(side))?;
     primary.release_log();
     Ok([vec![("how", method.word().to_owned())], save::report(side)?].concat())
 }
 
-fn require_same_database(side: &Side, primary: &Primary, control: &Control) -> Result<()> {
-    if control.system != primary.system {
+/// For a side that has data.
+fn rejoin(launcher: &Launcher<'_>, primary: &Primary) -> Result<RejoinMethod> {
+    let side = launcher.side;
+    let own = Stored::read(side)
+        .map_err(|error| refusal(format!("{error:#}; correct the path, or empty the directory")))?;
+    if own.control.system != primary.system {
         refuse!(
             "{side} is no copy of the database at {}; correct the path, or stop its server and empty the directory",
             primary.session.address
         );
     }
-    Ok(())
-}
-
-/// For a side that has data.
-fn rejoin(launcher: &Launcher<'_>, primary: &Primary) -> Result<RejoinMethod> {
-    let (side, discards_all) = (launcher.side, launcher.side.values.get("discard") == "all");
-    let own = Stored::read(side)
-        .map_err(|error| refusal(format!("{error:#}; correct the path, or empty the directory")))?;
-    require_same_database(side, primary, &own.control)?;
+    let has_archive = launcher.config()?.get("restore_command").is_some();
+    let has_log = |own: &Stored| primary.has_log(own.end.unwrap_or(0));
     let decide = |own: &Stored| {
-        anyhow::Ok(Rejoin::decide(own, &primary.history, primary.session.flushed()?, discards_all))
+        let mut ends = own.log.history.fork(&primary.history).into_iter().chain(own.end);
+        let facts = Facts {
+            primary: &primary.history,
+            flushed: primary.session.flushed()?,
+            discards_all: side.values.get("discard") == "all",
+            is_damaged: ends.any(|end| damage_marker(side, end).exists()),
+            has_run: !side.file("backup_label").exists(),
+            can_catch_up: has_archive || has_log(own)?,
+        };
+        anyhow::Ok(Rejoin::decide(own, facts))
     };
     let is_standby = side.phase()? == Some(Phase::Running) && side.file(STANDBY_SIGNAL).exists();
     if is_standby
@@ -100,37 +110,25 @@ fn rejoin(launcher: &Launcher<'_>, primary: &Primary) -> Result<RejoinMethod> {
 
     stop(launcher, primary)?;
     let own = Stored::read(side)?;
-    let Rejoin { mut method, mut own_log_from, fork } = decide(&own)?;
-    let is_damaged = fork.into_iter().chain(own.end).any(|end| damage_marker(side, end).exists());
-    if is_damaged {
-        (method, own_log_from) = (RejoinMethod::Copy, own_log_from.or(fork));
-    }
-    // A copy that has never started has no writes of its own.
-    let has_run = !side.file("backup_label").exists();
-    if let Some(fork) =
-        fork.filter(|_| has_run && method != RejoinMethod::Follow && !discards_all && !is_damaged)
-    {
-        late_commits::require_none(side, primary, &own, fork)?;
-    }
-    let saved = Saved::log(side, &own.log, own_log_from.filter(|_| has_run))?;
-    replace::drop_slots(side, primary)?;
+    let Rejoin { method, own_log_from, fork, proof } = decide(&own)?;
+    // Whatever a person decides, the log is safe by then.
+    let saved = Saved::log(side, &own.log, own_log_from)?;
+    late_commits::require(proof, side, primary, &own)?;
+    slots::drop_stale(side, &slots::list(&primary.session)?, primary.settings.get(slots::OWN_SLOT))?;
     clear_targets(launcher)?;
-    let has_archive = launcher.config()?.get("restore_command").is_some();
-    let has_log = primary.has_log(own.end.unwrap_or(0))?;
-    if method == RejoinMethod::Follow && has_run && (has_archive || has_log) {
+    if method == RejoinMethod::Follow {
         let standby = Standby::configure(launcher, primary)?;
         // The archive may have the segment of the fork only as the old primary has ended it, and the server would replay that past the fork.
-        let avoids_archive = has_archive && has_log && fork.is_some();
+        let avoids_archive = has_archive && fork.is_some() && has_log(&own)?;
         if avoids_archive && launcher.without_archive(|| standby.start())? || standby.start()? {
             return Ok(RejoinMethod::Follow);
         }
         println!("neither the primary nor the archive has the log that this server needs");
         stop(launcher, primary)?;
     }
-    let rewindable = fork.filter(|fork| {
-        has_run && method == RejoinMethod::Rewind && rewind::is_possible(launcher, primary, &own, *fork)
-    });
-    replace(launcher, primary, Rebuild::new(launcher, saved), rewindable)
+    let rewindable = fork
+        .filter(|fork| method == RejoinMethod::Rewind && rewind::is_possible(launcher, primary, &own, *fork));
+    replace(launcher, primary, saved, rewindable)
 }
 
 fn stop(launcher: &Launcher<'_>, primary: &Primary) -> Result<()> {
@@ -148,21 +146,28 @@ fn stop(launcher: &Launcher<'_>, primary: &Primary) -> Result<()> {
 fn replace(
     launcher: &Launcher<'_>,
     primary: &Primary,
-    rebuild: Rebuild<'_>,
+    saved: Saved,
     fork: Option<u64>,
 ) -> Result<RejoinMethod> {
-    if fork.is_some() || !launcher.side.has_database() || launcher.side.rebuild_marker().is_some() {
+    let spaces = tablespaces(&primary.session)?;
+    let linked = spaces.iter().filter(|space| space.is_linked());
+    let places = linked
+        .map(|space| (Place::Tablespace { oid: space.oid, major: primary.major }, (&space.path).into()));
+    let rebuild = Rebuild::new(launcher, saved, places)?;
+    if !launcher.side.has_database() {
         rebuild.mark()?;
     }
-    let method = if fork.is_some_and(|fork| rewind::rewind(&rebuild, primary, fork)) {
-        RejoinMethod::Rewind
-    } else {
-        RejoinMethod::Copy
+    let method = match fork {
+        Some(fork) if rewind::rewind(&rebuild, primary, fork)? => RejoinMethod::Rewind,
+        _ => RejoinMethod::Copy,
     };
-    if method == RejoinMethod::Copy {
-        copy::copy(&rebuild, primary)?;
+    if !rebuild.has_new_content() {
+        if method == RejoinMethod::Copy {
+            copy::copy(&rebuild, primary, &spaces)?;
+        }
+        rebuild.note_new_content()?;
     }
-    rebuild.restore_own_files()?;
+    rebuild.swap()?;
     let standby = Standby::configure(launcher, primary)?;
     // New content becomes consistent only with its source, so it counts only once it names that.
     rebuild.finish()?;

@@ -12,12 +12,13 @@ use serde::{Deserialize, Serialize};
 use super::control::State;
 use super::history::format_lsn;
 use super::launcher::Launcher;
+use super::leftovers::SEGMENT_PREFIX;
 use super::side::{STANDBY_SIGNAL, Side};
 use super::stored::Stored;
 use super::wal::Log;
 use crate::exit::refuse;
 use crate::host::files;
-use crate::rescue::{IMPORTED, Transfer, lock_for_import};
+use crate::rescue::{IMPORTED, Transfer, try_lock};
 use crate::runtime::holds_within;
 
 const NUMBER_BYTES: u64 = 8;
@@ -40,7 +41,7 @@ impl Imported {
 }
 
 pub(super) fn import(side: &Side, transfer: &Transfer) -> Result<()> {
-    let _lock = lock_for_import(&side.data)?;
+    let _lock = try_lock(&side.data)?;
     let (own, config) = (Stored::read(side)?, Launcher::without_systemd(side)?.config()?);
     transfer.require_lineage(&own.log.history.lineage(own.control.system))?;
     if own.control.state != State::Recovering
@@ -117,7 +118,7 @@ fn write_segment(log: &Log, position: u64, bytes: &[u8]) -> Result<()> {
     let write = || {
         // The server takes a short file for a damaged one, and may create this one at the same time.
         if !path.exists() {
-            let draft = tempfile::Builder::new().prefix("xlogtemp.baton").tempfile_in(&log.directory)?;
+            let draft = tempfile::Builder::new().prefix(SEGMENT_PREFIX).tempfile_in(&log.directory)?;
             draft.as_file().set_len(log.segment_bytes)?;
             _ = draft.persist_noclobber(&path);
         }
@@ -135,14 +136,43 @@ pub(super) fn withdraw(side: &Side) -> Result<()> {
         return Ok(());
     }
     let own = Stored::read(side)?;
-    if let Some(Imported { range, .. }) = Imported::read(side, &own)?
-        && own.control.state == State::Recovering
-    {
-        let kept = range.start.max(own.control.consistent_at).min(range.end);
-        for part in Vec::from_iter(own.log.parts(kept..range.end)).into_iter().rev() {
+    if let Some(range) = withdrawable(side, &own)? {
+        println!("withdrew the rescued log after {}", format_lsn(range.start));
+        for part in Vec::from_iter(own.log.parts(range)).into_iter().rev() {
             write_segment(&own.log, part.start, &vec![0; (part.end - part.start) as usize])?;
         }
-        println!("withdrew the rescued log after {}", format_lsn(kept));
     }
     files::unlink(&side.file(IMPORTED))
+}
+
+fn withdrawable(side: &Side, own: &Stored) -> Result<Option<Range<u64>>> {
+    let imported = Imported::read(side, own)?.filter(|_| own.control.state == State::Recovering);
+    Ok(imported
+        .map(|Imported { range, .. }| range.start.max(own.control.consistent_at).min(range.end)..range.end))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::postgres::recorded::{Recorded, VERSIONS};
+    use crate::postgres::side::Scratch;
+
+    #[test]
+    fn only_imported_log_that_no_table_depends_on_is_withdrawn() {
+        let (server, scratch) = (Recorded::of(VERSIONS[0]), Scratch::with("data/PG_VERSION"));
+        let mut own = server.stored();
+        let end = own.end.unwrap();
+        for (story, noted, state, consistent_at, expected) in [
+            ("an import", (1, end), State::Recovering, 0, Some(100..end)),
+            ("a part is in the tables", (1, end), State::Recovering, 200, Some(200..end)),
+            ("the server has got more log", (1, end - 8), State::Recovering, 0, None),
+            ("it has another timeline", (2, end), State::Recovering, 0, None),
+            ("it was promoted", (1, end), State::InProduction, 0, None),
+        ] {
+            let record = serde_json::to_vec(&Imported { timeline: noted.0, range: 100..noted.1 }).unwrap();
+            files::write(&scratch.side.file(IMPORTED), &record).unwrap();
+            (own.control.state, own.control.consistent_at) = (state, consistent_at);
+            assert_eq!(withdrawable(&scratch.side, &own).unwrap(), expected, "{story}");
+        }
+    }
 }

@@ -18,12 +18,15 @@ use crate::progress::Progress;
 use crate::runtime::{holds_within, sleep, wait_until};
 
 const MAIN_FILE: &str = "postgresql.conf";
+const OPTIONS_FILE: &str = "postmaster.opts";
 /// The server records its options. Those after this one were for a single start.
 const TEMPORARY: &str = "--baton.temporary=on";
 /// With this line, no checkpoint removes log that a standby or a rewind still needs.
 const HOLD_LOG: (&str, &str) = ("wal_keep_size", "1000TB");
 /// With this line, a standby finds nothing in its archive.
 const SKIP_ARCHIVE: (&str, &str) = ("restore_command", "false # until Baton has ended its step");
+/// The server reads a number with this sign as usual, and Baton recognises its own line by it.
+const TEMPORARY_SIGN: char = '+';
 
 pub(super) const TIMELINE: &str = "recovery_target_timeline";
 
@@ -51,8 +54,7 @@ impl<'a> Launcher<'a> {
 
     /// It starts no process, and is enough to read the settings.
     pub(super) fn without_systemd(side: &'a Side) -> Result<Launcher<'a>> {
-        let recorded =
-            files::read(&side.rebuild_marker().unwrap_or_else(|| side.data.clone()).join("postmaster.opts"))?;
+        let recorded = files::read(&side.file(OPTIONS_FILE))?;
         let (directory, options) = parse_options(&recorded.unwrap_or_default());
         let is_own =
             |file: &PathBuf| Config::read(file).is_ok_and(|config| files::is_same(&config.data, &side.data));
@@ -109,13 +111,14 @@ impl<'a> Launcher<'a> {
                 return started;
             }
         }
-        let timeline =
-            timeline.map_or_else(|| Stored::read(side).map(|own| own.log.history.timeline), Ok)?.to_string();
-        AutoConf::edit(side, |file| file.append(TIMELINE, &timeline))?;
+        let timeline = timeline.map_or_else(|| Stored::read(side).map(|own| own.log.history.timeline), Ok)?;
+        AutoConf::edit(side, |file| file.append(TIMELINE, &format!("{TEMPORARY_SIGN}{timeline}")))?;
         let started = self.start_as_it_is(watch);
         // Backups of this server would not start with it after the next promotion.
-        AutoConf::edit(side, |file| _ = file.remove(|name, value| name == TIMELINE && value == timeline))
-            .and(started)
+        AutoConf::edit(side, |file| {
+            _ = file.remove(|name, value| name == TIMELINE && is_temporary(name, value))
+        })
+        .and(started)
     }
 
     fn start_as_it_is(&self, watch: impl FnMut() -> Result<()>) -> Result<()> {
@@ -242,9 +245,15 @@ impl<'a> Launcher<'a> {
     }
 }
 
-/// A running server shows a size in megabytes.
+/// Whether a line of `postgresql.auto.conf` is only for the time of one verb.
 pub(super) fn is_temporary(name: &str, value: &str) -> bool {
-    [HOLD_LOG, (HOLD_LOG.0, "1048576000"), SKIP_ARCHIVE].contains(&(name, value))
+    [HOLD_LOG, SKIP_ARCHIVE].contains(&(name, value)) || name == TIMELINE && value.starts_with(TEMPORARY_SIGN)
+}
+
+/// Whether a standby runs with options that were only for the time of one verb.
+pub(super) fn runs_temporarily(side: &Side) -> Result<bool> {
+    let has_options = files::read(&side.file(OPTIONS_FILE))?.is_some_and(|text| text.contains(TEMPORARY));
+    Ok(has_options && side.file(STANDBY_SIGNAL).exists() && side.server()?.is_some())
 }
 
 pub(super) fn shell_words<'a>(words: impl Iterator<Item = &'a str>) -> String {

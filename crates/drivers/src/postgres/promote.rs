@@ -15,6 +15,7 @@ use crate::exit::{refusal, refuse};
 use crate::fields::Fields;
 use crate::host::process::Process;
 use crate::host::{files, program};
+use crate::pgbouncer::renew_logins;
 use crate::progress::Progress;
 use crate::rescue::IMPORTED;
 use crate::runtime::{catch_termination, is_ended, wait_until};
@@ -40,6 +41,7 @@ pub(super) fn promote(side: &Side) -> Result<()> {
         files::unlink(&side.file("promote"))?;
     }
     promoted?;
+    renew_logins(&side.values);
     files::unlink(&side.file(IMPORTED))
 }
 

@@ -157,6 +157,18 @@ fn a_later_timeline_counts_only_if_the_server_has_its_log() {
 }
 
 #[test]
+fn a_discarded_segment_does_not_continue_the_log_of_a_later_timeline() {
+    for server in VERSIONS.map(Recorded::of) {
+        let fork = server.plain_commits()[0];
+        fs::write(server.side.file(&History::file(2)), format!("1\t{}\ta target\n", format_lsn(fork)))
+            .unwrap();
+        server.add_segment(2, 0);
+        let Stored { log, .. } = server.stored();
+        assert!(log.end_after(fork).unwrap().is_some_and(|end| end <= fork.next_multiple_of(log.page_bytes)));
+    }
+}
+
+#[test]
 fn a_standby_has_all_of_its_log_unless_a_target_ends_its_replay() {
     for server in VERSIONS.map(Recorded::of) {
         let applied = server.plain_commits()[0];
@@ -222,7 +234,6 @@ fn each_harmful_setting_is_a_finding_of_its_kind() {
             ("", "synchronous_standby_names=a", "risk synchronous"),
             ("fsync=off", "", "risk fsync"),
             ("max_replication_slots=1", "", "risk max_replication_slots"),
-            ("wal_keep_size=1048576000", "", "risk leftovers:wal_keep_size"),
             ("wal_level=replica", "", "risk wal_level"),
             ("", "archive_mode=on", "risk archive_mode"),
             (

@@ -10,13 +10,15 @@ use super::config::format_line;
 use super::control::Control;
 use super::follow::{base_backup, tablespaces};
 use super::launcher::Launcher;
+use super::leftovers::REHEARSAL_PREFIX;
 use super::session::Session;
 use super::side::{STANDBY_SIGNAL, Side, require_plain};
 use super::status::Answer;
 use crate::call::Address;
-use crate::call::{Outputs, Values};
+use crate::call::Outputs;
 use crate::exit::refuse;
 use crate::host::{files, program};
+use crate::rescue::try_lock;
 use crate::runtime::catch_termination;
 
 const PORT: u16 = 5432;
@@ -26,15 +28,11 @@ pub(super) fn rehearse(side: &Side) -> Result<Outputs> {
     require_plain(scratch)?;
     catch_termination()?;
     let folder = tempfile::Builder::new()
-        .prefix("baton-copy.")
+        .prefix(REHEARSAL_PREFIX)
         .permissions(Permissions::from_mode(0o700))
         .tempdir_in(scratch);
     let folder = folder.context("cannot create a folder; correct the value scratch")?;
-    let copy = Side {
-        values: Values(side.values.0.clone()),
-        data: folder.path().join("data"),
-        bin: side.bin.clone(),
-    };
+    let (_lock, copy) = (try_lock(folder.path()), side.at(folder.path().join("data")));
     let timeline = make_copy(side, &copy, folder.path()).and_then(|()| promote_copy(&copy, folder.path()));
     copy.abort().or_else(|_| copy.kill())?;
     Ok(vec![("timeline", timeline?.to_string())])

@@ -155,6 +155,11 @@ impl Session {
         self.get(include_str!("sql/settings.sql"))
     }
 
+    /// A file on the server's host, if it exists. A relative path begins in the data directory.
+    pub(super) fn read_file(&self, path: &str) -> Result<Option<String>> {
+        self.get(&format!("pg_read_file({}, 0, 10000000, true)", literal(path)))
+    }
+
     pub(super) fn flushed(&self) -> Result<u64> {
         self.get("pg_current_wal_flush_lsn() - '0/0'")
     }

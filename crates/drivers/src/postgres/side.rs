@@ -27,6 +27,9 @@ pub(super) const DEFAULTS: [(&str, &str); 8] = [
 pub(super) const DEBIAN_CONFIGS: &str = "/etc/postgresql/*/*/postgresql.conf";
 const PGDG_DIRECTORIES: [&str; 2] = ["/var/lib/pgsql/*/data", "/var/lib/pgsql/data"];
 pub(super) const STANDBY_SIGNAL: &str = "standby.signal";
+pub(super) const VERSION_FILE: &str = "PG_VERSION";
+/// The server does not start in a directory with any of these bits, as a new mount point has them.
+pub(super) const REFUSED_MODE: u32 = 0o027;
 
 pub(super) struct Side {
     pub(super) values: Values,
@@ -82,7 +85,17 @@ impl Side {
     }
 
     pub(super) fn has_database(&self) -> bool {
-        self.file("PG_VERSION").is_file()
+        self.file(VERSION_FILE).is_file()
+    }
+
+    /// The major version of its data.
+    pub(super) fn major(&self) -> Result<Option<u64>> {
+        Ok(files::read(&self.file(VERSION_FILE))?.and_then(|text| text.trim().parse().ok()))
+    }
+
+    /// The same side with another data directory.
+    pub(super) fn at(&self, data: PathBuf) -> Side {
+        Side { values: Values(self.values.0.clone()), data, bin: self.bin.clone() }
     }
 
     pub(super) fn require_database(&self) -> Result<()> {
@@ -92,18 +105,13 @@ impl Side {
         Ok(())
     }
 
-    /// The places for a directory of Baton's: beside the data, or else in `scratch`. pg_rewind would remove one inside.
+    /// The places for a directory of Baton's: beside the data, or else in `scratch`. Backups would contain one inside.
     pub(super) fn places_beside(&self, suffix: &str) -> [PathBuf; 2] {
         let beside = format!("{self}.{suffix}");
         [
             beside.clone().into(),
             Path::new(self.values.get("scratch")).join(format!("baton{}", beside.replace('/', "-"))),
         ]
-    }
-
-    /// The marker of a rebuild that has not finished. While it exists, the side has no data that counts.
-    pub(super) fn rebuild_marker(&self) -> Option<PathBuf> {
-        self.places_beside("baton-rebuild").into_iter().find(|place| owner::owns(place))
     }
 }
 
@@ -135,7 +143,7 @@ pub(super) fn find_programs(data: &Path) -> Result<PathBuf> {
     let in_path = ["/var/lib/postgresql", "/var/lib/pgsql"]
         .iter()
         .find_map(|base| data.strip_prefix(base).ok()?.iter().next()?.to_str());
-    let stored = files::read(&data.join("PG_VERSION"))?;
+    let stored = files::read(&data.join(VERSION_FILE))?;
     let major = stored.as_deref().or(in_path).and_then(|text| text.trim().parse::<u32>().ok());
     let major = major.map_or("*".to_owned(), |major| major.to_string());
     let places = [
@@ -164,27 +172,51 @@ impl Side {
     }
 }
 
+/// A folder for a test, with a side whose data directory is `data`.
+#[cfg(test)]
+pub(super) struct Scratch {
+    pub(super) side: Side,
+    folder: tempfile::TempDir,
+}
+
+#[cfg(test)]
+impl Scratch {
+    /// Each file has its own path as its text.
+    pub(super) fn with(files: &str) -> Scratch {
+        let folder = tempfile::tempdir().unwrap();
+        for name in files.split_whitespace() {
+            let path = folder.path().join(name);
+            files::make_directory(path.parent().unwrap()).unwrap();
+            fs::write(path, name).unwrap();
+        }
+        let side = Side::with(&folder.path().join("data"), &[("scratch", folder.path().to_str().unwrap())]);
+        Scratch { side, folder }
+    }
+
+    pub(super) fn path(&self, name: &str) -> PathBuf {
+        self.folder.path().join(name)
+    }
+
+    pub(super) fn text(&self, name: &str) -> String {
+        fs::read_to_string(self.path(name)).unwrap()
+    }
+
+    pub(super) fn files(&self) -> String {
+        let entries = walkdir::WalkDir::new(&self.folder).sort_by_file_name().into_iter().map(Result::unwrap);
+        let files = entries.filter(|entry| entry.file_type().is_file());
+        Vec::from_iter(
+            files.map(|file| file.path().strip_prefix(&self.folder).unwrap().display().to_string()),
+        )
+        .join(" ")
+    }
+}
+
 #[cfg(test)]
 mod tests {
-    use std::os::unix::fs::{PermissionsExt, symlink};
-
     use super::*;
 
     #[test]
     fn the_defaults_are_those_of_the_file_format() {
         crate::call::assert_defaults("postgres", &DEFAULTS);
-    }
-
-    #[test]
-    fn a_marker_that_another_user_could_have_made_does_not_count() {
-        let folder = tempfile::tempdir().unwrap();
-        let side = Side::with(&folder.path().join("data"), &[("scratch", folder.path().to_str().unwrap())]);
-        let [beside, in_scratch] = side.places_beside("baton-rebuild");
-        symlink(folder.path(), beside).unwrap();
-        fs::create_dir(&in_scratch).unwrap();
-        for (mode, counts) in [(0o777, false), (0o700, true)] {
-            fs::set_permissions(&in_scratch, fs::Permissions::from_mode(mode)).unwrap();
-            assert_eq!(side.rebuild_marker().is_some(), counts);
-        }
     }
 }

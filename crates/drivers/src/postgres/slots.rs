@@ -1,13 +1,19 @@
 //! The replication slots that Baton creates, and the limit on the log that they hold.
 
+use std::fs;
+
 use anyhow::Result;
 use serde::Deserialize;
 
+use super::replaced::Replaced;
 use super::session::{Session, literal};
 use super::side::Side;
+use crate::fields::Fields;
+use crate::host::discard::remove;
 use crate::host::files;
 
 pub(super) const PREFIX: &str = "baton_";
+pub(super) const OWN_SLOT: &str = "primary_slot_name";
 /// The primary sends its subscribers nothing until the slots in this setting have the data.
 pub(super) const AWAITED_SLOTS: &str = "synchronized_standby_slots";
 /// The server keeps this much log without any slot.
@@ -31,6 +37,18 @@ pub(super) fn copy_name(region: &str) -> String {
 
 pub(super) fn list(session: &Session) -> Result<Vec<Slot>> {
     session.rows(include_str!("sql/slots.sql"))
+}
+
+/// The slots of a person that a standby or its primary has used, the standby's own first. `present` is its setting.
+pub(super) fn former_names(
+    side: &Side,
+    present: &str,
+    primary: &Session,
+    settings: &Fields,
+) -> Result<Vec<String>> {
+    let (own, of_primary) = (Replaced::read(side)?, Replaced::of(primary)?);
+    let all = [present, own.get(OWN_SLOT), settings.get(OWN_SLOT), of_primary.get(OWN_SLOT)].into_iter();
+    Ok(all.filter(|name| !name.is_empty() && !name.starts_with(PREFIX)).map(str::to_owned).collect())
 }
 
 /// Creates a physical slot, or replaces one that has lost its log.
@@ -70,9 +88,44 @@ pub(super) fn limit(side: &Side, session: &Session) -> Result<()> {
     Ok(())
 }
 
+/// Drops the slots of a stopped server that would hold its log forever: Baton's, logical ones, and those whose readers have left.
+/// `primarys_own` is the slot that the primary has used as a standby.
+pub(super) fn drop_stale(side: &Side, of_primary: &[Slot], primarys_own: &str) -> Result<()> {
+    const DATABASE: std::ops::Range<usize> = 80..84;
+    for slot in files::list(&side.file("pg_replslot"))? {
+        let name = files::name(&slot);
+        let Ok(state) = fs::read(slot.join("state")) else { continue };
+        let has_left =
+            name == primarys_own || of_primary.iter().any(|one| one.name == name && one.reader.is_some());
+        let is_logical = state.get(DATABASE).is_some_and(|database| database != [0; 4]);
+        if name.starts_with(PREFIX) || has_left || is_logical {
+            // The server does not start with half of a slot, unless that has this ending.
+            let dropped = slot.with_extension("tmp");
+            files::rename(&slot, &dropped)?;
+            remove(&dropped)?;
+            println!("dropped the slot {name}");
+        }
+    }
+    Ok(())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::postgres::side::Scratch;
+
+    #[test]
+    fn a_slot_stays_unless_its_reader_is_known_to_have_left() {
+        let names = ["barman", "baton_west", "north", "standby"];
+        let scratch = Scratch::with(&names.map(|name| format!("data/pg_replslot/{name}/state")).join(" "));
+        let of_primary = [("barman", None), ("north", Some(7))].map(|(name, reader)| Slot {
+            name: name.into(),
+            reader,
+            ..Slot::default()
+        });
+        drop_stale(&scratch.side, &of_primary, "standby").unwrap();
+        assert_eq!(scratch.files(), "data/pg_replslot/barman/state");
+    }
 
     #[test]
     fn a_slot_in_use_is_limited_only_by_the_disk() {

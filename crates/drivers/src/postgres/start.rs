@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 
-use super::follow::remove_unfinished_copy;
+use super::follow::{ServerDirectory, forget_rebuild};
 use super::import::withdraw;
 use super::launcher::Launcher;
 use super::server::Phase;
@@ -14,12 +14,12 @@ use crate::rescue::IMPORTED;
 use crate::runtime::{sleep, wait_until};
 
 pub(super) fn start(side: &Side) -> Result<()> {
-    side.require_database()?;
-    if side.rebuild_marker().is_some() {
+    if side.is_incomplete() {
         refuse!(
             "{side} is incomplete, because its rebuild was interrupted; bring another side back, or restore a backup"
         );
     }
+    side.require_database()?;
     side.require_visible_server()?;
     let launcher = Launcher::find(side)?;
     // The archiver of a server that has stopped may live on.
@@ -27,7 +27,9 @@ pub(super) fn start(side: &Side) -> Result<()> {
         launcher.shut_down(Duration::from_secs(60))?;
         side.abort()?;
     }
-    remove_unfinished_copy(side)?;
+    // The server goes on with its old content, and may need the room of an interrupted copy.
+    forget_rebuild(side)?;
+    ServerDirectory::all(side)?.iter().try_for_each(ServerDirectory::empty_trash)?;
     launcher.remove_temporary_settings();
     if side.file(IMPORTED).exists() && side.file(STANDBY_SIGNAL).exists() && !replays_its_log(&launcher)? {
         withdraw(side)?;

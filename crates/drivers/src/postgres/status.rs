@@ -6,6 +6,7 @@ use serde::Deserialize;
 use super::conninfo::Conninfo;
 use super::history::History;
 use super::launcher::Launcher;
+use super::leftovers;
 use super::server::Phase;
 use super::session::{NoLogin, Session};
 use super::side::{STANDBY_SIGNAL, Side};
@@ -112,8 +113,12 @@ fn role(word: &str) -> Outputs {
 }
 
 pub(super) fn status(side: &Side) -> Result<Outputs> {
-    if side.rebuild_marker().is_some() {
+    if side.is_incomplete() {
         return Ok(role("stopped"));
+    }
+    // No other verb is sure to run after one that was cancelled.
+    if let Err(error) = leftovers::remove_settings(side) {
+        eprintln!("warning: {error:#}");
     }
     match side.phase()? {
         None => {

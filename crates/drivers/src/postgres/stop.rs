@@ -8,6 +8,7 @@ use super::config::AutoConf;
 use super::control::{Control, State};
 use super::history::format_lsn;
 use super::launcher::Launcher;
+use super::replaced::Replaced;
 use super::session::{NoLogin, Session};
 use super::side::{STANDBY_SIGNAL, Side};
 use crate::call::Outputs;
@@ -51,6 +52,9 @@ pub(super) fn stop(side: &Side) -> Result<Outputs> {
 
 /// The target of an earlier restore would promote a standby, or end its replay.
 pub(super) fn clear_targets(launcher: &Launcher<'_>) -> Result<()> {
+    let old = launcher.config()?;
+    old.targets()
+        .try_for_each(|name| Replaced::note(launcher.side, name, old.get(name).unwrap_or_default()))?;
     AutoConf::edit(launcher.side, |file| {
         _ = file.remove(|name, value| name.starts_with("recovery_target") && !value.is_empty())
     })?;

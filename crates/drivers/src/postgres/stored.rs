@@ -6,6 +6,7 @@ use anyhow::Result;
 
 use super::control::Control;
 use super::history::History;
+use super::layout::DAMAGE_PREFIX;
 use super::side::Side;
 use super::wal::Log;
 
@@ -30,7 +31,7 @@ impl Stored {
 
 /// `export` leaves this file if the log has lost records after this position. The tables may have their changes, so no rewind helps.
 pub(super) fn damage_marker(side: &Side, end: u64) -> PathBuf {
-    side.file(&format!("baton.damaged-{end}"))
+    side.file(&format!("{DAMAGE_PREFIX}{end}"))
 }
 
 /// The log of a server that has reached at least this timeline. A later one counts only if the server has log of it.

@@ -5,10 +5,13 @@ use std::time::Duration;
 use anyhow::{Result, bail};
 use serde::Deserialize;
 
+use super::config::AutoConf;
+use super::replaced::Replaced;
 use super::session::Session;
 use super::side::Side;
-use super::slots::{PREFIX, copy_name};
+use super::slots::{AWAITED_SLOTS, PREFIX, copy_name};
 use crate::call::Outputs;
+use crate::fields::Fields;
 use crate::runtime::holds_within;
 
 pub(super) const STANDBY_NAMES: &str = "synchronous_standby_names";
@@ -126,8 +129,24 @@ impl Waiting {
     }
 }
 
-/// The standbys that a person wants. One name in quotes is Baton's own choice for `*`.
-fn intended<'a>(present: &'a str, kept: &'a str) -> &'a str {
+/// Gives a server that is no primary the settings back that a promotion or `synchronize` has replaced.
+pub(super) fn resume_waits(file: &mut AutoConf) {
+    for name in [STANDBY_NAMES, AWAITED_SLOTS] {
+        if let Some(kept) =
+            file.remove(|own, _| own.strip_prefix("baton.") == Some(name)).filter(|value| !value.is_empty())
+        {
+            file.set(name, &kept);
+        }
+    }
+}
+
+/// The standbys that a person wants.
+pub(super) fn intended(settings: &Fields) -> &str {
+    choose_intended(settings.get(STANDBY_NAMES), settings.get(&format!("baton.{STANDBY_NAMES}")))
+}
+
+/// One name in quotes is Baton's own choice for `*`.
+fn choose_intended<'a>(present: &'a str, kept: &'a str) -> &'a str {
     match (present, kept) {
         ("", "") => ANYBODY,
         ("", kept) => kept,
@@ -139,14 +158,17 @@ fn intended<'a>(present: &'a str, kept: &'a str) -> &'a str {
 pub(super) fn synchronize(side: &Side) -> Result<()> {
     let session = Session::local(side)??;
     let settings = session.settings()?;
-    let mut wanted =
-        intended(settings.get(STANDBY_NAMES), settings.get(&format!("baton.{STANDBY_NAMES}"))).to_owned();
+    let mut wanted = intended(&settings).to_owned();
     if side.values.get("commits") == "alone" {
         println!("commits do not wait for {wanted}");
         return session.replace_setting(STANDBY_NAMES, "", &wanted);
     }
     // A service that has had more sides goes on waiting for copies by their regions.
-    if side.names_copies() || Awaited::parse(&wanted).regions().is_some() {
+    let has_regions = Awaited::parse(&wanted).regions().is_some();
+    if side.names_copies() || has_regions {
+        if !has_regions {
+            Replaced::note(side, STANDBY_NAMES, &wanted)?;
+        }
         wanted = format!(
             "ANY 1 ({})",
             Vec::from_iter(side.values.list("copies").into_iter().map(copy_name)).join(",")
@@ -232,7 +254,8 @@ mod tests {
         }
         assert_eq!(Awaited::parse("ANY 1 (baton_b_1,baton_c)").regions().unwrap(), ["b-1", "c"]);
         assert_eq!(
-            [("", ""), ("", "a"), ("\"a\"", "*"), ("b", "*")].map(|(present, kept)| intended(present, kept)),
+            [("", ""), ("", "a"), ("\"a\"", "*"), ("b", "*")]
+                .map(|(present, kept)| choose_intended(present, kept)),
             ["*", "a", "*", "b"]
         );
     }

@@ -13,6 +13,7 @@ use crate::host::files;
 
 const PAGE_HEADER: u64 = 24;
 const FIRST_PAGE_HEADER: u64 = 40;
+const TIMELINE_AT: usize = 4;
 const CONTINUES_RECORD: u16 = 1;
 const RECORD_HEADER: usize = 24;
 const PREVIOUS_AT: usize = 8;
@@ -20,9 +21,12 @@ const CHECKSUM_AT: usize = 20;
 const ALIGNMENT: u64 = 8;
 /// Kinds of records: a resource manager, and its operation.
 const SWITCH: (u8, u8) = (0, 0x40);
-const COMMITS: [(u8, u8); 2] = [(1, 0x00), (1, 0x30)];
-const HEAP: u8 = 10;
+const COMMIT: (u8, u8) = (1, 0x00);
+const COMMIT_PREPARED: (u8, u8) = (1, 0x30);
+/// An insert of many rows or one, a delete, and the two kinds of updates.
+const ROW_CHANGES: [(u8, u8); 5] = [(9, 0x50), (10, 0x00), (10, 0x10), (10, 0x20), (10, 0x40)];
 const HAS_FLAGS: u8 = 0x80;
+const HAS_SUBTRANSACTIONS: u32 = 1 << 1;
 const HAS_INVALIDATIONS: u32 = 1 << 3;
 /// PostgreSQL counts from the year 2000.
 const EPOCH_MS: i64 = 946_684_800_000;
@@ -47,6 +51,8 @@ pub(super) struct Record {
 pub(super) struct Commit {
     pub(super) unix_ms: i64,
     pub(super) changes_catalogue: bool,
+    /// All of its changes have the id of this record. Savepoints and prepared transactions have other ids.
+    pub(super) is_plain: bool,
 }
 
 fn array<const N: usize>(bytes: &[u8], at: usize) -> Option<[u8; N]> {
@@ -90,12 +96,18 @@ impl Log {
         Ok((array(&page, 8) == Some(address.to_ne_bytes())).then_some(page))
     }
 
+    /// A segment that a promotion has discarded can be recycled under its own number. Only its timeline gives it away.
+    fn page(&self, address: u64) -> Result<Option<Vec<u8>>> {
+        let page = self.page_in(&self.path(address), address)?;
+        Ok(page.filter(|page| read_u32(page, TIMELINE_AT) >= Some(self.history.timeline_at(address))))
+    }
+
     pub(super) fn has_segment(&self, position: u64) -> Result<bool> {
         self.has_page(self.segment_of(position))
     }
 
     pub(super) fn has_page(&self, address: u64) -> Result<bool> {
-        Ok(self.page_in(&self.path(address), address)?.is_some())
+        Ok(self.page(address)?.is_some())
     }
 
     /// The parts of a range that lie in one segment each.
@@ -124,7 +136,7 @@ impl Log {
                 return Ok(true);
             }
         }
-        let Some(page) = self.page_in(&self.path(end), end - end % self.page_bytes)? else {
+        let Some(page) = self.page(end - end % self.page_bytes)? else {
             return Ok(false);
         };
         // A record that fits into its page is written at once, so it is whole or absent.
@@ -199,7 +211,7 @@ impl Log {
     ) -> Result<Option<u64>> {
         let (mut address, mut end, mut bytes) = (first_page, None, Vec::new());
         let (mut start, mut previous) = (0, None);
-        'pages: while let Some(page) = self.page_in(&self.path(address), address)? {
+        'pages: while let Some(page) = self.page(address)? {
             let mut at =
                 if address.is_multiple_of(self.segment_bytes) { FIRST_PAGE_HEADER } else { PAGE_HEADER }
                     as usize;
@@ -278,7 +290,7 @@ impl Record {
     }
 
     pub(super) fn commit(&self) -> Result<Option<Commit>> {
-        if !COMMITS.contains(&self.kind(0x70)) {
+        if ![COMMIT, COMMIT_PREPARED].contains(&self.kind(0x70)) {
             return Ok(None);
         }
         let commit = self.main_data().and_then(|data| {
@@ -286,6 +298,7 @@ impl Record {
             Some(Commit {
                 unix_ms: i64::from_ne_bytes(array(data, 0)?) / 1000 + EPOCH_MS,
                 changes_catalogue: flags & HAS_INVALIDATIONS != 0,
+                is_plain: self.kind(0x70) == COMMIT && flags & HAS_SUBTRANSACTIONS == 0,
             })
         });
         commit.map(Some).context("the log has a commit of an unknown form")
@@ -303,12 +316,25 @@ impl Record {
         }
     }
 
-    /// Whether it changes a row in this file of this database. The header of its first block names them after an optional image's.
-    pub(super) fn changes_table(&self, (database, file): (u32, u32)) -> bool {
-        let names_it = |at: usize| {
-            read_u32(&self.bytes, RECORD_HEADER + at) == Some(database)
-                && read_u32(&self.bytes, RECORD_HEADER + at + 4) == Some(file)
+    pub(super) fn writes_rows(&self) -> bool {
+        ROW_CHANGES.contains(&self.kind(0x70))
+    }
+
+    /// The database and the file of its first block. The header of that block names them after an optional image's.
+    pub(super) fn table(&self) -> Option<(u32, u32)> {
+        const HAS_IMAGE: u8 = 0x10;
+        const HAS_HOLE: u8 = 0x01;
+        const IS_COMPRESSED: u8 = 0x1C;
+        let place = match self.bytes[RECORD_HEADER..] {
+            [0, flags, _, _, ref place @ ..] if flags & HAS_IMAGE == 0 => place,
+            [0, _, _, _, _, _, _, _, image, _, _, ref place @ ..]
+                if image & HAS_HOLE != 0 && image & IS_COMPRESSED != 0 =>
+            {
+                place
+            }
+            [0, _, _, _, _, _, _, _, _, ref place @ ..] => place,
+            _ => return None,
         };
-        self.kind(0).0 == HEAP && [8, 13, 15].into_iter().any(names_it)
+        read_u32(place, 4).zip(read_u32(place, 8))
     }
 }

@@ -1,18 +1,17 @@
 //! Gives a server new content, from the primary or from a backup.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use serde::Deserialize;
 
+use super::directory::{NEW, ServerDirectory};
 use super::primary::Primary;
-use super::replace::{NEW, Rebuild, ServerDirectory};
+use super::rebuild::Rebuild;
 use crate::call::Address;
 use crate::host::{files, program};
-use crate::postgres::config::AutoConf;
 use crate::postgres::conninfo::Conninfo;
 use crate::postgres::control::Control;
 use crate::postgres::session::Session;
@@ -26,7 +25,7 @@ const REST_FACTOR: u32 = 10;
 #[derive(Deserialize)]
 pub(in crate::postgres) struct Tablespace {
     pub(in crate::postgres) oid: u32,
-    path: String,
+    pub(super) path: String,
     pub(in crate::postgres) bytes: u64,
 }
 
@@ -75,73 +74,27 @@ pub(super) fn pgbackrest_flags(side: &Side) -> Option<Vec<String>> {
 struct Transfer<'a> {
     rebuild: &'a Rebuild<'a>,
     primary: &'a Primary,
-    spaces: Vec<Tablespace>,
-    data: ServerDirectory,
-    log: ServerDirectory,
-    linked: Vec<ServerDirectory>,
+    spaces: &'a [Tablespace],
+    data: &'a ServerDirectory,
+    log: &'a ServerDirectory,
+    linked: &'a [ServerDirectory],
 }
 
-pub(super) fn copy(rebuild: &Rebuild<'_>, primary: &Primary) -> Result<()> {
-    let (side, spaces) = (rebuild.side, tablespaces(&primary.session)?);
-    let whole = |path: PathBuf| ServerDirectory { path, prefix: String::new(), tablespace: None };
-    let linked = spaces.iter().filter(|space| space.is_linked()).map(|space| ServerDirectory {
-        path: rebuild.own_tablespace(space.oid).unwrap_or_else(|| space.path.clone().into()),
-        prefix: format!("PG_{}_", primary.major),
-        tablespace: Some(space.oid),
-    });
-    let log = side.data.join(fs::read_link(side.file("pg_wal")).unwrap_or_else(|_| "pg_wal".into()));
-    let transfer = Transfer {
-        rebuild,
-        primary,
-        data: whole(side.data.clone()),
-        log: whole(log),
-        linked: linked.collect(),
-        spaces,
-    };
-    if !rebuild.is_copied() {
-        transfer.fetch()?;
-        rebuild.note_copied()?;
-    }
-    transfer
-        .directories()
-        .filter(|directory| directory.path.exists())
-        .try_for_each(|directory| rebuild.swap(directory))?;
-    // A new disk gets the settings of the primary, but not its name.
-    AutoConf::edit(side, |file| _ = file.remove(|name, _| name == "primary_conninfo"))
+/// Fills the folders for the new content.
+pub(super) fn copy(rebuild: &Rebuild<'_>, primary: &Primary, spaces: &[Tablespace]) -> Result<()> {
+    let [data, log, linked @ ..] = &rebuild.directories[..] else { bail!("the rebuild has no directories") };
+    Transfer { rebuild, primary, spaces, data, log, linked }.fetch()
 }
 
 impl Transfer<'_> {
-    fn directories(&self) -> impl Iterator<Item = &ServerDirectory> {
-        [&self.data, &self.log].into_iter().chain(&self.linked)
-    }
-
-    fn make_room(&self) -> Result<()> {
-        self.directories().try_for_each(|directory| self.rebuild.make_room(directory))
-    }
-
     fn fetch(&self) -> Result<()> {
         let side = self.rebuild.side;
-        for directory in &self.linked {
-            let (path, is_own) = (
-                directory.path.display(),
-                directory.tablespace.and_then(|oid| self.rebuild.own_tablespace(oid)).is_some(),
-            );
-            ensure!(
-                !directory.path.starts_with(&side.data),
-                "the tablespace {path} is inside the data directory; move it out, or copy the server by hand"
-            );
-            ensure!(
-                is_own || directory.old_content()?.is_empty(),
-                "the tablespace {path} has files that may belong to another server; move them away"
-            );
-        }
-        self.directories().try_for_each(|directory| files::make_directory(&directory.path))?;
-        self.make_room()?;
-        for directory in [&self.data].into_iter().chain(&self.linked) {
+        self.rebuild.make_room()?;
+        for directory in [self.data].into_iter().chain(self.linked) {
             let own = self
                 .spaces
                 .iter()
-                .filter(|space| space.is_linked().then_some(space.oid) == directory.tablespace);
+                .filter(|space| space.is_linked().then_some(space.oid) == directory.tablespace());
             let (needed, free) = (
                 own.map(|space| space.bytes).sum::<u64>().div_ceil(1 << 20),
                 files::free_bytes(&directory.path)? >> 20,
@@ -154,7 +107,7 @@ impl Transfer<'_> {
         }
         // A backup that has not led to a standby will not at the second time.
         if let Some(flags) = pgbackrest_flags(side)
-            && !self.rebuild.follows_failed_copy()?
+            && !self.data.has_old()?
         {
             match self.restore_backup(flags) {
                 Ok(()) => return Ok(()),
@@ -162,11 +115,11 @@ impl Transfer<'_> {
                     "warning: the copy comes from the primary, because the backup is of no use: {error:#}"
                 ),
             }
-            self.make_room()?;
+            self.rebuild.make_room()?;
         }
         let copied = self.copy_primary();
         if copied.is_err() {
-            self.make_room()?;
+            self.rebuild.make_room()?;
         }
         copied.with_context(|| format!("the copy of {} has failed", self.primary.session.address))
     }
@@ -191,7 +144,10 @@ impl Transfer<'_> {
 
     fn restore_backup(&self, flags: Vec<String>) -> Result<()> {
         let (side, mut command) = (self.rebuild.side, program::command("pgbackrest"));
-        self.directories().try_for_each(|directory| files::make_directory(&directory.path.join(NEW)))?;
+        self.rebuild
+            .directories
+            .iter()
+            .try_for_each(|directory| files::make_directory(&directory.path.join(NEW)))?;
         command
             .args(flags)
             .arg(format!("--pg1-path={}", side.file(NEW).display()))
@@ -200,7 +156,11 @@ impl Transfer<'_> {
         let others = self.log.path.join(NEW).join("tablespaces");
         command.arg(format!("--tablespace-map-all={}", others.display()));
         command.args(self.linked.iter().filter_map(|directory| {
-            Some(format!("--tablespace-map={}={}", directory.tablespace?, directory.path.join(NEW).display()))
+            Some(format!(
+                "--tablespace-map={}={}",
+                directory.tablespace()?,
+                directory.path.join(NEW).display()
+            ))
         }));
         // The archive has the log of this time.
         self.watch(command.arg("restore"), "restoring the backup", || self.primary.session.flushed())?;
@@ -219,9 +179,9 @@ impl Transfer<'_> {
         program::run(command, |_| {
             let began = Instant::now();
             if began >= due {
-                let done = [&self.data]
+                let done = [self.data]
                     .into_iter()
-                    .chain(&self.linked)
+                    .chain(self.linked)
                     .map(|directory| files::used_bytes(&directory.path.join(NEW)))
                     .sum();
                 progress.report(done, text);

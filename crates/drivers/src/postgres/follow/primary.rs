@@ -6,7 +6,7 @@ use crate::fields::Fields;
 use crate::host::{files, program};
 use crate::postgres::conninfo::Conninfo;
 use crate::postgres::history::{History, format_lsn};
-use crate::postgres::session::{Session, literal};
+use crate::postgres::session::Session;
 use crate::postgres::side::Side;
 use crate::postgres::slots::PREFIX;
 use crate::postgres::status::Answer;
@@ -34,11 +34,8 @@ impl Primary {
         session.run(STAY_CONNECTED)?;
         let (answer, settings) = (Answer::of(&session)?, session.settings()?);
         ensure!(!answer.is_standby, "{address} is not a primary");
-        let read = |file: &str| {
-            session.get::<Option<String>>(&format!("pg_read_file({}, 0, 10000000, true)", literal(file)))
-        };
         ensure!(
-            read("postmaster.pid")? != files::read(&side.file("postmaster.pid"))?,
+            session.read_file("postmaster.pid")? != files::read(&side.file("postmaster.pid"))?,
             "{side} is the primary itself"
         );
         let major = settings.number("server_version_num")? / 10_000;
@@ -53,7 +50,7 @@ impl Primary {
         Conninfo::of_driver(side, &address)
             .try_replication(side)
             .with_context(|| format!("{address} refuses replication; check its pg_hba.conf"))?;
-        let history_file = read(&History::file(answer.timeline))?;
+        let history_file = session.read_file(&History::file(answer.timeline))?;
         let history = History::parse(answer.timeline, history_file.as_deref().unwrap_or_default())?;
         let holder = hold_log(side)
             .inspect_err(|error| eprintln!("warning: no slot holds the log for this side: {error:#}"))

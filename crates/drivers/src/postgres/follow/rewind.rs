@@ -1,11 +1,11 @@
-//! Takes back the changes of a server since a fork, with pg_rewind. Any failure only means that it needs a copy.
+//! Takes back the changes of a server since a fork, with pg_rewind. A failure of that program only means that the server needs a copy.
 
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 
 use super::primary::Primary;
-use super::replace::Rebuild;
+use super::rebuild::Rebuild;
 use crate::host::{files, program};
 use crate::postgres::conninfo::Conninfo;
 use crate::postgres::control::State;
@@ -53,8 +53,10 @@ fn recover(launcher: &Launcher<'_>, own: &Stored) -> Result<()> {
     started
 }
 
-pub(super) fn rewind(Rebuild { side, .. }: &Rebuild<'_>, primary: &Primary, fork: u64) -> bool {
-    succeeds(run(side, primary, &[]).and_then(|()| {
+/// Turns the old content into the new one. False if that has not worked.
+pub(super) fn rewind(rebuild: &Rebuild<'_>, primary: &Primary, fork: u64) -> Result<bool> {
+    let side = &rebuild.isolate_content()?;
+    Ok(succeeds(run(side, primary, &[]).and_then(|()| {
         let Some(label) = files::read(&side.file("backup_label"))? else {
             // pg_rewind has found nothing to do. It overlooks log that the server has not replayed yet.
             let own = Stored::read(side)?;
@@ -74,7 +76,7 @@ pub(super) fn rewind(Rebuild { side, .. }: &Rebuild<'_>, primary: &Primary, fork
             "neither server has the log of their last common checkpoint"
         );
         Ok(())
-    }))
+    })))
 }
 
 fn run(side: &Side, primary: &Primary, flags: &[&str]) -> Result<()> {

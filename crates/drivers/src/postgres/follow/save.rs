@@ -1,45 +1,39 @@
 //! Saves all that exists only in a server's data directory, before anything there is replaced.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 
+use super::directory::ServerDirectory;
 use crate::call::Outputs;
 use crate::host::files;
 use crate::host::owner::{as_agent, owns};
 use crate::postgres::config::Config;
-use crate::postgres::conninfo::PASSFILE;
 use crate::postgres::launcher::Launcher;
+use crate::postgres::layout::{LOG, Place, is_inner};
 use crate::postgres::side::Side;
 use crate::postgres::wal::Log;
 use crate::progress::Progress;
 
-/// These describe the data or a running server, so they never pass to new content.
-const OF_CONTENT: [&str; 12] = [
-    "PG_VERSION",
-    "backup_label",
-    "backup_manifest",
-    "base",
-    "core",
-    "current_logfiles",
-    "global",
-    "postmaster.pid",
-    "promote",
-    "recovery.signal",
-    "standby.signal",
-    "tablespace_map",
-];
-/// The server's own, without `pg_`.
-const DIRECTORIES: &str = "commit_ts dynshmem logical multixact notify replslot serial snapshots stat stat_tmp subtrans tblspc twophase wal xact";
+/// The folder for saved files that are no log.
+const FOREIGN: &str = "directories";
 
 /// Proof that the server has no log that exists nowhere else.
 pub(super) struct Saved(());
 
 impl Saved {
-    pub(super) fn if_empty(side: &Side) -> Result<Option<Saved>> {
-        Ok(files::list(&side.data)?.is_empty().then_some(Saved(())))
+    /// The proof of an interrupted rebuild, or of a directory that is empty.
+    pub(super) fn earlier(side: &Side) -> Result<Option<Saved>> {
+        let is_empty = files::list(&side.data)?.iter().all(|entry| files::name(entry) == LOG)
+            && ServerDirectory::log(side).content()?.is_empty();
+        Ok((is_empty || side.is_incomplete()).then_some(Saved(())))
+    }
+
+    #[cfg(test)]
+    pub(super) fn for_test() -> Saved {
+        Saved(())
     }
 
     /// Saves the log that the primary lacks. A standby archives nothing, and removes the files that wait for the archiver.
@@ -64,13 +58,13 @@ impl Saved {
 }
 
 /// The place for a new directory of Baton's.
-pub(super) fn place_beside(side: &Side, suffix: &str) -> PathBuf {
+pub(in crate::postgres) fn place_beside(side: &Side, suffix: &str) -> PathBuf {
     let [beside, in_scratch] = side.places_beside(suffix);
     let parent = beside.ancestors().skip(1).find(|path| path.exists());
     if parent.is_some_and(|parent| as_agent(|| files::is_writable(parent))) { beside } else { in_scratch }
 }
 
-pub(super) fn make_own_directory(path: &Path) -> Result<()> {
+fn make_own_directory(path: &Path) -> Result<()> {
     files::make_directory(path)?;
     ensure!(owns(path), "{} is no private directory of the server's user; move it away", path.display());
     Ok(())
@@ -80,21 +74,20 @@ fn directory(side: &Side) -> PathBuf {
     place_beside(side, "baton-log").join(side.values.variable("BATON_RUN"))
 }
 
-fn save(side: &Side, kind: &str, mut paths: Vec<PathBuf>) -> Result<()> {
+fn save(side: &Side, kind: impl AsRef<Path>, mut paths: Vec<PathBuf>) -> Result<()> {
     const SAVING: &str = "saving files that exist only here";
     if paths.is_empty() {
         return Ok(());
     }
-    let (all, folder) = (place_beside(side, "baton-log"), directory(side).join(kind));
+    let (all, folder) = (place_beside(side, "baton-log"), directory(side).join(&kind));
     let (mut progress, mut count) = (Progress::begin(SAVING, Some(paths.len() as u64)), 0);
     make_own_directory(&all)?;
     [&directory(side), &folder].into_iter().try_for_each(|path| files::make_directory(path))?;
     // Attempts that fail again and again must not fill the disk with the same log.
     let runs = files::list(&all)?;
     paths.retain(|path| {
-        let is_same =
-            |other: &PathBuf| fs::read(other).is_ok_and(|bytes| fs::read(path).is_ok_and(|own| own == bytes));
-        let earlier = runs.iter().map(|run| files::within(&run.join(kind), path)).find(is_same);
+        let is_same = |other: &PathBuf| files::have_same_bytes(other, path);
+        let earlier = runs.iter().map(|run| files::within(&run.join(&kind), path)).find(is_same);
         let is_linked = earlier.is_some_and(|file| {
             files::sync(&file).is_ok() && fs::hard_link(file, files::within(&folder, path)).is_ok()
         });
@@ -142,21 +135,10 @@ pub(super) fn report(side: &Side) -> Result<Outputs> {
     ])
 }
 
-/// Whether an entry of the data directory is replaced together with the data, or is Baton's.
-fn is_content(path: &Path) -> bool {
-    let name = files::name(path);
-    let is_batons = name.starts_with("baton.") && name != PASSFILE;
-    let is_servers =
-        name.strip_prefix("pg_").is_some_and(|rest| DIRECTORIES.split(' ').any(|own| own == rest))
-            || name.starts_with(".s.PGSQL");
-    OF_CONTENT.contains(&name.trim_end_matches(".old")) || is_servers || is_batons
-}
-
-/// The entries of the data directory that the server keeps: its files and links, and the directories that a setting names.
+/// The entries of the data directory that the primary's do not replace: files, links, volumes, and the directories that a setting names.
+/// Any other directory may belong to an extension, and so to the content.
 pub(super) fn own_entries(side: &Side, config: &Config) -> Result<Vec<PathBuf>> {
-    let mut texts = Vec::from_iter(
-        config.settings.iter().filter(|(name, _)| name != "log_directory").map(|(_, value)| value.clone()),
-    );
+    let mut texts = Vec::from_iter(config.settings.iter().map(|(_, value)| value.clone()));
     for (setting, default) in [("hba_file", "pg_hba.conf"), ("ident_file", "pg_ident.conf")] {
         let rules = files::read(&side.file(config.get(setting).unwrap_or(default)))?.unwrap_or_default();
         texts.extend(rules.lines().filter(|line| !line.starts_with('#')).map(str::to_owned));
@@ -164,56 +146,100 @@ pub(super) fn own_entries(side: &Side, config: &Config) -> Result<Vec<PathBuf>> 
     let words = texts
         .iter()
         .flat_map(|text| text.split([' ', '\t', '=', ',', '@', '\'', '"']).chain([text.as_str()]));
-    // A single word is more often a value, such as `log` or the name of an extension, than a directory.
+    // A single word is more often a value, such as the name of an extension, than a directory.
     let named = words
         .filter(|word| word.contains(['/', '.']))
         .map(|word| side.file(word))
         .chain(config.files.iter().cloned());
     let named = BTreeSet::from_iter(
         named
-            .chain(config.get("ssl_crl_dir").map(|name| side.file(name)))
+            .chain(
+                [config.get("ssl_crl_dir"), config.get("log_directory").or(Some("log"))]
+                    .into_iter()
+                    .flatten()
+                    .map(|name| side.file(name)),
+            )
             .filter_map(|path| fs::canonicalize(path).ok()),
     );
     let is_named = |entry: &Path| {
         fs::canonicalize(entry).is_ok_and(|entry| named.iter().any(|path| path.starts_with(&entry)))
     };
-    let mut entries = files::list(&side.data)?;
-    entries.retain(|entry| match files::name(entry) {
-        "pg_replslot" | "pg_hba.d" | "conf.d" => true,
-        _ => !is_content(entry) && (entry.is_symlink() || !entry.is_dir() || is_named(entry)),
-    });
-    Ok(entries)
+    let mut own = Vec::new();
+    for entry in files::list(&side.data)?.into_iter().filter(|entry| !Place::Data.has(files::name(entry))) {
+        let is_own = ["conf.d", "pg_hba.d", "pg_replslot", "pg_stat_tmp"].contains(&files::name(&entry))
+            || entry.is_symlink()
+            || !entry.is_dir()
+            || is_named(&entry)
+            || !files::mounts_within(std::slice::from_ref(&entry))?.is_empty();
+        own.extend(is_own.then_some(entry));
+    }
+    Ok(own)
 }
 
-/// Saves the directories that the server does not keep, such as that of its messages. An extension may need the primary's.
-pub(super) fn other_directories(side: &Side, kept: &[PathBuf]) -> Result<()> {
-    let mut entries = files::list(&side.data)?;
-    entries.retain(|entry| !is_content(entry) && !kept.contains(entry));
-    save(side, "directories", entries)
+pub(super) fn entries(side: &Side, entries: Vec<PathBuf>) -> Result<()> {
+    save(side, FOREIGN, entries)
+}
+
+/// Saves all that the server has not created in an entry at the top of a place, or the whole entry.
+pub(super) fn foreign_files(side: &Side, place: Place, entry: &Path) -> Result<()> {
+    const SEARCHING: &str = "looking for files that the server has not created";
+    if entry.is_symlink() || !place.has(files::name(entry)) {
+        return entries(side, vec![entry.to_owned()]);
+    } else if !entry.is_dir() {
+        return Ok(());
+    }
+    let (mut found, mut progress) = (BTreeMap::<_, Vec<_>>::new(), Progress::begin(SEARCHING, None));
+    let (mut walk, mut count) = (walkdir::WalkDir::new(entry).min_depth(1).into_iter(), 0);
+    while let Some(inner) = walk.next().transpose()? {
+        if !is_inner(inner.path(), inner.path_is_symlink()) {
+            if inner.file_type().is_dir() {
+                walk.skip_current_dir();
+            }
+            let folder = inner.path().with_file_name("");
+            found
+                .entry(folder.strip_prefix(entry.with_file_name(""))?.to_owned())
+                .or_default()
+                .push(inner.into_path());
+        }
+        count += 1;
+        progress.report(count, SEARCHING);
+    }
+    found.into_iter().try_for_each(|(folder, paths)| save(side, Path::new(FOREIGN).join(folder), paths))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::postgres::side::Scratch;
 
     #[test]
     fn a_server_keeps_its_files_and_the_directories_that_its_settings_name() {
-        let folder = tempfile::tempdir().unwrap();
-        let side = Side::with(folder.path(), &[]);
-        let paths = "base/1 pg_xact/0 pg_replslot/s log/a tls/k client/k bin/ship roles/a extension/data east.key PG_VERSION backup_label.old baton.room";
-        for path in paths.split(' ').map(|path| side.file(path)) {
-            fs::create_dir_all(path.parent().unwrap()).unwrap();
-            fs::write(path, "").unwrap();
-        }
+        let scratch = Scratch::with(
+            "data/base/1 data/pg_xact/0 data/pg_replslot/s data/log/a data/tls/k data/client/k data/bin/ship data/roles/a \
+             data/extension/data data/east.key data/backup_label.old",
+        );
+        let side = &scratch.side;
         let settings = format!(
-            "ssl_key_file = '{side}/tls/k'\nlog_directory = './log'\nshared_preload_libraries = extension\narchive_command = './bin/ship %p base/1'\nprimary_conninfo = 'sslkey=''client/k'''"
+            "ssl_key_file = '{side}/tls/k'\nshared_preload_libraries = extension\narchive_command = './bin/ship %p base/1'\nprimary_conninfo = 'sslkey=''client/k'''"
         );
         fs::write(side.file("postgresql.conf"), settings).unwrap();
         fs::write(side.file("pg_hba.conf"), "# extension/data\nhost all @roles/a all trust").unwrap();
-        let own = own_entries(&side, &Config::read(&side.file("postgresql.conf")).unwrap()).unwrap();
+        let own = own_entries(side, &Config::read(&side.file("postgresql.conf")).unwrap()).unwrap();
         assert_eq!(
             Vec::from_iter(own.iter().map(|path| files::name(path))).join(" "),
-            "bin client east.key pg_hba.conf pg_replslot postgresql.conf roles tls"
+            "bin client east.key log pg_hba.conf pg_replslot postgresql.conf roles tls"
         );
+    }
+
+    #[test]
+    fn a_directory_is_empty_only_without_any_file_or_log() {
+        for (files, is_empty) in [
+            ("", true),
+            ("data/lost+found/1 data/pg_wal/lost+found/1", true),
+            ("data/notes.txt", false),
+            ("data/pg_wal/000000010000000000000002", false),
+        ] {
+            assert_eq!(Saved::earlier(&Scratch::with(files).side).unwrap().is_some(), is_empty, "{files}");
+        }
     }
 }

@@ -10,15 +10,17 @@ use super::copy::pgbackrest_flags;
 use super::primary::Primary;
 use crate::host::files;
 use crate::postgres::config::AutoConf;
-use crate::postgres::conninfo::{Conninfo, PASSFILE, write_passfile};
+use crate::postgres::conninfo::Conninfo;
 use crate::postgres::control::LIMITS;
 use crate::postgres::history::History;
 use crate::postgres::launcher::{Launcher, TIMELINE, is_temporary, shell_words};
+use crate::postgres::login::{self, CONNINFO};
+use crate::postgres::replaced::Replaced;
 use crate::postgres::session::literal;
-use crate::postgres::slots::{self, AWAITED_SLOTS, copy_name};
+use crate::postgres::slots::{self, AWAITED_SLOTS, OWN_SLOT, copy_name};
 use crate::postgres::stop::clear_targets;
 use crate::postgres::stored::Stored;
-use crate::postgres::synchronous::{Awaited, STANDBY_NAMES, Waiting};
+use crate::postgres::synchronous::{Awaited, STANDBY_NAMES, Waiting, resume_waits};
 use crate::progress::Progress;
 use crate::runtime::wait_until;
 
@@ -66,19 +68,12 @@ impl<'a> Standby<'a> {
         // These can only have come with the primary's settings, or from this server's time as one.
         AutoConf::edit(side, |file| {
             file.remove(is_temporary);
-            for name in [STANDBY_NAMES, AWAITED_SLOTS] {
-                if let Some(intended) = file
-                    .remove(|own, _| own.strip_prefix("baton.") == Some(name))
-                    .filter(|value| !value.is_empty())
-                {
-                    file.set(name, &intended);
-                }
-            }
+            resume_waits(file);
         })?;
         let mut changes = settings_for_start(launcher, primary)?;
         let needs_restart = !changes.is_empty();
-        let own = Conninfo::parse(&launcher.setting("primary_conninfo")?).unwrap_or_default();
-        let of_primary = Conninfo::parse(primary.settings.get("primary_conninfo")).unwrap_or_default();
+        let own = Conninfo::parse(&launcher.setting(CONNINFO)?).unwrap_or_default();
+        let of_primary = Conninfo::parse(primary.settings.get(CONNINFO)).unwrap_or_default();
         let awaited = Awaited::parse(primary.settings.intended(STANDBY_NAMES));
         let (name, slot) = if side.names_copies() || awaited.regions().is_some() {
             (copy_name(region), copy_name(region))
@@ -95,12 +90,13 @@ impl<'a> Standby<'a> {
                 choose_slot(launcher, primary)?,
             )
         };
-        let mut login = choose_login(launcher, primary, own, of_primary)?.with("application_name", &name);
+        let mut login =
+            login::choose(side, &own, &primary.session, &primary.settings)?.with("application_name", &name);
         if syncs_slots(launcher, primary)? && login.get("dbname").is_none() {
             login = login.with("dbname", "postgres");
         }
-        changes.push(("primary_conninfo", login.to_string()));
-        changes.extend((!slot.is_empty()).then(|| ("primary_slot_name", slot.clone())));
+        changes.push((CONNINFO, login.to_string()));
+        changes.extend((!slot.is_empty()).then(|| (OWN_SLOT, slot.clone())));
         if let Some(flags) = pgbackrest_flags(side)
             && launcher.setting("restore_command")?.is_empty()
         {
@@ -111,9 +107,18 @@ impl<'a> Standby<'a> {
             ));
         }
         // A new copy has the settings of the primary, whose slot may belong to another standby by now.
-        let is_receiving = side.is_receiving();
-        let former_slot = Some(launcher.setting("primary_slot_name")?)
-            .filter(|former| is_receiving && ![slot.as_str(), ""].contains(&former.as_str()));
+        let (is_receiving, own_slot) = (side.is_receiving(), launcher.setting(OWN_SLOT)?);
+        if slot.starts_with(slots::PREFIX)
+            && let Some(name) =
+                slots::former_names(side, &own_slot, &primary.session, &primary.settings)?.first()
+        {
+            Replaced::note(side, OWN_SLOT, name)?;
+        }
+        for (name, _) in changes.iter().filter(|(name, _)| ![CONNINFO, OWN_SLOT].contains(name)) {
+            Replaced::note(side, name, &launcher.setting(name)?)?;
+        }
+        let former_slot =
+            Some(own_slot).filter(|former| is_receiving && ![slot.as_str(), ""].contains(&former.as_str()));
         AutoConf::edit(side, |file| changes.iter().for_each(|(name, value)| file.set(name, value)))?;
         let delay = Duration::from_millis(launcher.setting("recovery_min_apply_delay")?.parse()?);
         let standby = Standby {
@@ -267,40 +272,6 @@ fn syncs_slots(launcher: &Launcher<'_>, primary: &Primary) -> Result<bool> {
     Ok(primary.major >= 17 && launcher.setting("sync_replication_slots")? == "on")
 }
 
-/// The server's own login if that works, else the one that the primary had as a standby, else the driver's.
-fn choose_login(
-    Launcher { side, .. }: &Launcher<'_>,
-    primary: &Primary,
-    own: Conninfo,
-    of_primary: Conninfo,
-) -> Result<Conninfo> {
-    let (address, user) = (&primary.session.address, side.values.get("user"));
-    let working = |login: Conninfo| {
-        (login != Conninfo::default())
-            .then(|| login.at(address))
-            .filter(|login| login.try_replication(side).is_ok())
-    };
-    if let Some(login) = working(own) {
-        return Ok(login);
-    }
-    let login = working(of_primary).unwrap_or_else(|| {
-        println!("no primary_conninfo of the two servers works here, so this one replicates as {user}");
-        Conninfo::of_driver(side, address)
-    });
-    let Some(password) = login.get("password").filter(|_| login.get("user").is_none_or(|own| own == user))
-    else {
-        return Ok(login);
-    };
-    // Roles for monitoring can read the settings.
-    let file = side.file(PASSFILE);
-    write_passfile(side, password)?;
-    eprintln!(
-        "warning: {} now has the password of the superuser {user}; to avoid that, give primary_conninfo a role for replication",
-        file.display()
-    );
-    Ok(login.with("password", "").with("passfile", &file.to_string_lossy()))
-}
-
 /// The server's own name, unless commits wait for a standby and would not accept it. Then a free one, and the primary's own last.
 fn choose_name<'a>(
     own: &'a str,
@@ -320,9 +291,9 @@ fn choose_name<'a>(
 
 /// The slot for which subscribers wait, else the server's own, else one of Baton's if the pair uses slots.
 fn choose_slot(launcher: &Launcher<'_>, primary: &Primary) -> Result<String> {
-    let (all, own) = (slots::list(&primary.session)?, launcher.setting("primary_slot_name")?);
+    let (all, own) = (slots::list(&primary.session)?, launcher.setting(OWN_SLOT)?);
     let is_free = |name: &&str| !all.iter().any(|slot| slot.name == *name && slot.reader.is_some());
-    let needs_slot = !primary.settings.get("primary_slot_name").is_empty() || syncs_slots(launcher, primary)?;
+    let needs_slot = !primary.settings.get(OWN_SLOT).is_empty() || syncs_slots(launcher, primary)?;
     Ok(match awaited_slot(primary).filter(is_free) {
         Some(name) => name.to_owned(),
         None if own.starts_with(slots::PREFIX) || own.is_empty() && needs_slot => {
