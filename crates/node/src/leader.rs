@@ -23,6 +23,7 @@ mod preference;
 pub(crate) mod propose;
 pub(crate) mod questions;
 pub(crate) mod readiness;
+mod remains;
 mod rescue;
 mod room;
 mod routes;

@@ -159,9 +159,11 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
 
 async fn delete(NameArgs { name, reason, change }: NameArgs) -> Result<Exit, Failure> {
     let (client, origin) = (change.connection.client()?, change.request.origin()?);
-    let changed = client.change_automation((KIND, &name), "delete", &reason, &origin).await?;
-    let deadline = Instant::now() + DELETE_TIMEOUT;
+    let send = || client.change_automation((KIND, &name), "delete", &reason, &origin);
+    let mut changed = send().await?;
+    let (deadline, mut has_waited) = (Instant::now() + DELETE_TIMEOUT, false);
     while let Ok(details) = client.get_service(&name, false).await {
+        has_waited = true;
         if Instant::now() >= deadline {
             for problem in &details.service.problems {
                 stderr::notice(&format!("warning: {}", problem.what), change.output.format);
@@ -174,6 +176,11 @@ async fn delete(NameArgs { name, reason, change }: NameArgs) -> Result<Exit, Fai
             break;
         }
         sleep(POLL_INTERVAL).await;
+    }
+    // The same request changes nothing, and its answer now says what remains on the servers.
+    if has_waited && let Ok(mut repeated) = send().await {
+        repeated.warnings.retain(|warning| !changed.warnings.contains(warning));
+        changed.warnings.extend(repeated.warnings);
     }
     output::print(&changed, change.output)
 }

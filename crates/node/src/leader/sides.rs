@@ -119,10 +119,11 @@ impl SideQuestion {
             ))
         })?;
         await_reports(term, &self.service, |_| heard.clone()).await.ok()?;
-        let failure = match awaits_promotion {
-            true => Some("the primary takes no writes yet".to_owned()),
-            false => outputs(term.questions.query(Lane::Service, &self.agent, &query).await.ok()?).err(),
+        let answer = match awaits_promotion {
+            true => Err("the primary takes no writes yet".to_owned()),
+            false => outputs(term.questions.query(Lane::Service, &self.agent, &query).await.ok()?),
         };
+        let failure = answer.map(|outputs| term.remains.note(&self.service, &self.region, &outputs)).err();
         term.proposer
             .propose(Command::RecordRelease {
                 service: self.service.clone(),

@@ -19,6 +19,7 @@ use crate::leader::measurements::Measurements;
 use crate::leader::propose::{ProposeError, Proposer, RETRY_INTERVAL};
 use crate::leader::questions::Questions;
 use crate::leader::readiness::Checker;
+use crate::leader::remains::Remains;
 use crate::leader::room::Room;
 use crate::leader::routes::Routes;
 use crate::leader::sessions::Sessions;
@@ -54,6 +55,7 @@ pub(crate) struct LeaderTerm {
     pub(crate) routes: watch::Sender<Routes>,
     pub(super) keepers: Keepers,
     pub(crate) canaries: Canaries,
+    pub(crate) remains: Remains,
 }
 
 /// The current term, if this coordinator leads.
@@ -91,6 +93,7 @@ impl LeaderTerm {
             routes: watch::Sender::new(cluster.read(Routes::of)),
             keepers: Keepers::default(),
             canaries: Canaries::default(),
+            remains: Remains::default(),
         }
     }
 

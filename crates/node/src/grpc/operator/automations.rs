@@ -172,12 +172,18 @@ impl OperatorService {
             self.require_holder(&*self.require_leader()?, &name, "deleted").await?;
         }
         let request = without_roles(request_id, operator);
-        let warnings = match kind {
+        let mut warnings = match kind {
             Kind::Service => self.cluster.read(|state| state.service_deletion_warnings(&name)),
             _ => Vec::new(),
         };
-        let command = Command::ChangeAutomation { request, kind, name, change, reason };
-        Ok(ChangeAutomationResponse { revision: self.commit(command).await?, warnings })
+        let is_gone = kind == Kind::Service && self.cluster.read(|state| state.service(&name).is_none());
+        let command = Command::ChangeAutomation { request, kind, name: name.clone(), change, reason };
+        let revision = self.commit(command).await?;
+        // Only the repeated request of a deletion gets this far without a service.
+        if is_gone && let Ok(term) = self.require_leader() {
+            warnings.extend(term.remains.of(&name));
+        }
+        Ok(ChangeAutomationResponse { revision, warnings })
     }
 
     pub(super) async fn handle_switch_automation(
