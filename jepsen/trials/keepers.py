@@ -212,12 +212,12 @@ def the_flags_of_a_second_service_do_not_drop_the_first(pair: Pair) -> None:
 
 
 def an_earlier_port_is_shown_until_it_is_forgotten(pair: Pair) -> None:
-    wait_for("the earlier port", lambda: f"east still protects {ADDRESS['east']}:6380" in str(pair.lease()))
+    wait_for("the earlier port", lambda: f"east also protects {ADDRESS['east']}:6380" in str(pair.lease()))
     pair.world.kill("keeper", "east")
     pair.world.commands["keeper", "east"] += ["--forget", f"cache={ADDRESS['east']}:6380"]
     pair.world.spawn("keeper", "east")
     wait_for("the rules", lambda: "6380" not in nft("east", "list table inet baton-lease-cache.east"))
-    wait_for("its end", lambda: "still protects" not in str(pair.lease()))
+    wait_for("its end", lambda: "also protects" not in str(pair.lease()))
     pair.await_master("west")
 
 

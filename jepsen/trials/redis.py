@@ -230,12 +230,12 @@ def refuses_other_setups(store: Store[Redis]) -> None:
 
 @group.trial(partial(SecuredRedis, settings=FAST_COPIES + DURABLE), suite=Suite.CI)
 def secured(store: Store[Redis]) -> None:
-    """A port without TLS is a finding until the keeper closes it too."""
+    """The keeper closes a port without TLS too."""
     store.manage()
     require_classed("redis", {name.replace("slave", "replica") for name in store.east.ask("CONFIG", "GET", "*").splitlines()[::2] if re.search(SETTINGS, name)})
     store.west.ask("CONFIG", "SET", "port", 6380)
     store.west.ask("CONFIG", "REWRITE")
-    store.move_and_protect(6380)
+    store.move_and_await_protection(6380)
     store.lose_primary()
 
 

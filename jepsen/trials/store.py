@@ -84,13 +84,11 @@ class Store(Generic[S]):
     def await_problem(self, text: str) -> None:
         wait_for(f"a problem about {text}", lambda: text in str(self.show()["problems"]))
 
-    def move_and_protect(self, port: int) -> None:
-        """Moves to west, and follows Baton's advice for a further port there."""
+    def move_and_await_protection(self, port: int) -> None:
+        """Moves to west, whose keeper learns a further port."""
         self.cluster.retry("service", "move", "shop", "--to", "west", "--wait")
         self.swap()
-        self.await_problem(f"--protect shop={port}")
-        self.world.kill("keeper", "west")
-        self.cluster.start_keeper("west", f"--protect shop={self.west.port} --protect shop={port}")
+        wait_for("the further port", lambda: f"shop={port}" in run("baton", "keeper", "list", "--data-dir", ROOT / "keeper-west"))
         self.await_whole()
 
     def await_page(self, text: str) -> None:

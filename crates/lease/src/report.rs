@@ -33,7 +33,7 @@ pub struct Status {
     /// Why it cannot confirm a new permit.
     #[serde(default, with = "since_6")]
     pub fault: Option<Fault>,
-    /// The ports of earlier flags, which it still protects.
+    /// The further ports that it protects: those of earlier flags, and those that it has learnt.
     #[serde(default, with = "since_6")]
     pub retained: Vec<SocketAddr>,
     /// The regions of the keepers that do not answer it.

@@ -27,11 +27,19 @@ pub fn due_examinations<'a>(state: &'a State, name: &str, now: Stamp) -> Vec<&'a
 }
 
 fn can_examine(facts: &Facts<'_>, region: &str) -> bool {
-    facts.is_running(region) && facts.service.takes_clients(region) && !facts.service.is_released(region)
+    let service = &facts.service;
+    // Only its keeper can say which ports are protected.
+    let misses_keeper = service
+        .lease_of(region)
+        .is_some_and(|(lease, side)| lease.keeper(side).is_none() && !lease.is_vacant(side));
+    facts.is_running(region)
+        && service.takes_clients(region)
+        && !service.is_released(region)
+        && !misses_keeper
 }
 
 fn is_due(facts: &Facts<'_>, region: &str) -> bool {
-    let (service, Examination { asked_ms, answered_ms, failure, .. }) =
+    let (service, Examination { asked_ms, answered_ms, failure, gap_ms, .. }) =
         (&facts.service, &facts.side(region).examination);
     if let Some(task) = facts.moving() {
         return *asked_ms <= task.began_ms && service.objection(region).is_some();
@@ -39,7 +47,9 @@ fn is_due(facts: &Facts<'_>, region: &str) -> bool {
     let changed_ms =
         service.record.sides.values().map(|side| side.changed_ms.max(side.since_ms)).max().unwrap_or(0);
     let has_problem = failure.is_some() || service.findings(region).any(|one| one.kind.degrades());
-    let rest_ms = if has_problem { answered_ms.saturating_sub(*asked_ms) * REST_FACTOR } else { MINUTE_MS };
+    // A pooler that has gone may only be restarting, so the rest grows with the time since it was seen.
+    let calm_ms = if has_problem { 0 } else { gap_ms.map_or(MINUTE_MS, |ms| answered_ms.saturating_sub(ms)) };
+    let rest_ms = calm_ms.max(answered_ms.saturating_sub(*asked_ms) * REST_FACTOR);
     let has_news = *asked_ms <= changed_ms && facts.now_ms >= changed_ms + SETTLE_MS;
     let is_awaited = service.record.open_restart().is_some_and(|restart| *asked_ms <= restart.since_ms);
     has_news

@@ -130,6 +130,38 @@ fn each_kind_of_finding_has_its_effect_on_the_health_and_on_moves() {
 }
 
 #[test]
+fn a_way_around_the_keeper_lets_only_a_stop_or_a_person_end_the_old_primary() {
+    for (version, survives_a_power_cut) in [(since::FOUND_GAPS - 1, true), (since::FOUND_GAPS, false)] {
+        let mut world = World::in_version(version, Setting::WithCanary, &ROWS);
+        world.hosts[0].finding = "risk relay:6432 it leads to the socket";
+        world.wait(EXAMINE_MS + 5000);
+        let promotes = [Move(1), Break(0), PowerOff(0)].map(|fault| {
+            let mut world = world.clone();
+            assert!(world.strike(fault));
+            world.wait(40_000);
+            let runs = &world.state.managed("shop", world.now()).unwrap().record.ended;
+            assert!(fault != Move(1) || runs.iter().all(|run| run.failure.is_none()), "{runs:?}");
+            world.commits(1)
+        });
+        assert_eq!(promotes, [true, true, survives_a_power_cut], "version {version}");
+    }
+}
+
+#[test]
+fn a_way_around_the_keeper_that_returns_is_found_soon() {
+    let mut world = World::new(Setting::WithCanary, &ROWS);
+    for (finding, ms, health) in [
+        ("risk relay a", EXAMINE_MS, Health::Degraded),
+        ("", 5000, Health::Serving),
+        ("risk relay a", 7000, Health::Degraded),
+    ] {
+        world.hosts[0].finding = finding;
+        world.wait(ms);
+        assert_eq!(world.decisions[0].health, health);
+    }
+}
+
+#[test]
 fn a_promotion_that_stands_still_pages_with_its_reason_and_goes_on_without_another_copy() {
     for mut world in
         play(since::PROGRESS, Setting::Database, &[(StickPromotion(1), 0), (PowerOff(0), 32_000)])

@@ -1,4 +1,6 @@
 //! Takes the sides that the cluster has on this host. An answer of the leader never ends the protection of an enrolled side.
+//!
+//! A keeper that does not learn services still takes the further ports of those that it has.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -7,6 +9,7 @@ use std::time::Duration;
 use anyhow::{bail, ensure};
 use baton_api::LeasedSide;
 use baton_identity::authority::host;
+use baton_identity::credentials::Credentials;
 use baton_lease::KeeperId;
 use baton_transport::local::is_local;
 use futures::future::join_all;
@@ -25,7 +28,8 @@ pub(super) async fn follow(shared: &Shared, id: &KeeperId, config: &Config) {
     let mut leased = shared.leased.subscribe();
     loop {
         let _ = timeout(REVIEW_INTERVAL, leased.changed()).await;
-        let Some(all) = leased.borrow_and_update().clone().map(|leased| leased.sides) else { continue };
+        let Some(mut all) = leased.borrow_and_update().clone().map(|leased| leased.sides) else { continue };
+        all.retain(|side| config.learns || config.protected.contains_key(&side.service));
         let members = shared.members.borrow().clone();
         let hosts = BTreeSet::from_iter(
             all.iter().map(|side| side.host.clone()).chain(members.iter().filter_map(|member| host(member))),
@@ -44,7 +48,7 @@ pub(super) async fn follow(shared: &Shared, id: &KeeperId, config: &Config) {
         shared.news.notify_one();
 
         // After a boot, all coordinators in the flags may have been replaced.
-        if let Some(folder) = shared.credentials.as_ref().map(|credentials| credentials.folder()) {
+        if let Some(folder) = shared.credentials.as_ref().filter(|_| config.learns).map(Credentials::folder) {
             let _ = tokio::task::spawn_blocking(move || folder.keep_servers(&members)).await;
         }
     }
@@ -102,14 +106,14 @@ fn take(
         Ok(address)
     };
     let mut ports = config.protected.get(service).cloned().unwrap_or_default();
-    if ports.iter().all(|given| u32::from(given.port()) != *port) {
+    if config.learns && ports.iter().all(|given| u32::from(given.port()) != *port) {
         ports.push(place(port)?);
     }
     // The finding about a further port stays until that port is protected.
     let further = Vec::from_iter(further_ports.iter().flat_map(place));
     let mut side =
         sides.remove(service).map_or_else(|| Side::start(id.clone(), service, ports.clone(), config), Ok)?;
-    let learnt = side.learn(ports, &further);
+    let learnt = side.learn(ports, u16::try_from(*port).ok(), &further);
     sides.insert(service.clone(), side);
     learnt
 }

@@ -39,6 +39,8 @@ pub(super) struct Side {
     pub(super) keeper: Keeper,
     /// Where its server should listen, by `--protect` and by the cluster.
     ports: Vec<SocketAddr>,
+    /// The port in the file of a managed service. Any other may be that of a pooler, whose restart is no outage.
+    server_port: Option<u16>,
     table: Table,
     files: Arc<Files>,
     journal: Journal,
@@ -108,6 +110,7 @@ impl Side {
             service,
             keeper,
             ports,
+            server_port: None,
             table,
             files,
             journal,
@@ -132,7 +135,12 @@ impl Side {
     }
 
     /// Expects the server at `ports`, and protects the `further` ones too. The journal comes first, so that a boot forgets no port.
-    pub(super) fn learn(&mut self, ports: Vec<SocketAddr>, further: &[SocketAddr]) -> anyhow::Result<()> {
+    pub(super) fn learn(
+        &mut self,
+        ports: Vec<SocketAddr>,
+        server_port: Option<u16>,
+        further: &[SocketAddr],
+    ) -> anyhow::Result<()> {
         let mut journal = self.journal.clone();
         if !self.is_enrolled() && ports != self.ports {
             (journal.protected, journal.served) = Default::default();
@@ -147,6 +155,7 @@ impl Side {
             }
             tracing::info!(service = self.service, ports = ?self.journal.protected, "protects");
         }
+        self.server_port = server_port.filter(|own| ports.iter().any(|port| port.port() == *own));
         self.ports = ports;
         Ok(())
     }
@@ -282,8 +291,10 @@ impl Side {
     /// Lets the ports in the flags replace the earlier ones once a server listens on them, so that a mistyped port causes no failover.
     /// Also finds out when a journal can be written again.
     pub(super) fn update_journal(&mut self, unserved: &BTreeSet<SocketAddr>) -> anyhow::Result<()> {
-        if self.journal.served != self.ports && is_served(&self.ports, unserved) {
-            self.journal.served.clone_from(&self.ports);
+        let mut expected = self.ports.clone();
+        expected.retain(|port| self.server_port.is_none_or(|own| port.port() == own));
+        if self.journal.served != expected && is_served(&expected, unserved) {
+            self.journal.served = expected;
         } else if self.write_error.is_none() {
             return Ok(());
         }

@@ -51,8 +51,7 @@ pub(super) struct Sources {
     shared: Arc<Shared>,
     /// The addresses in the flags.
     given: Vec<String>,
-    /// Its region, if it learns its services.
-    region: Option<String>,
+    region: String,
     /// The services whose permits the tasks in `coordinators` watch.
     watched: watch::Sender<Vec<String>>,
     /// By address, each with the task that watches it.
@@ -66,7 +65,7 @@ impl Sources {
         Sources {
             shared,
             given: config.servers.clone(),
-            region: config.learns.then(|| config.region.clone()),
+            region: config.region.clone(),
             watched: watch::Sender::default(),
             coordinators: BTreeMap::new(),
             peers: BTreeMap::new(),
@@ -99,7 +98,7 @@ impl Sources {
         }
         self.follow_members();
         let digest = self.shared.leased.borrow().as_ref().map_or(0, |sides| sides.digest);
-        let request = Request::of(renewals, self.region.clone(), digest);
+        let request = Request::of(renewals, Some(self.region.clone()), digest);
         for (link, _) in self.coordinators.values() {
             tokio::spawn(ask(Arc::clone(&self.shared), Arc::clone(link), Arc::clone(&request)));
         }

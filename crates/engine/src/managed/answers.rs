@@ -19,7 +19,7 @@ const MAX_GAP_MS: u64 = 5000;
 pub(crate) struct Surroundings {
     pub(crate) is_open: bool,
     pub(crate) unserved_ms: u64,
-    /// A stopped server reports all of its whole writes. The commands of earlier releases did not have to.
+    /// A stopped server reports all of its whole writes.
     pub(crate) has_exact_end: bool,
 }
 
@@ -130,6 +130,7 @@ impl ManagedState {
         answer: Result<Vec<Finding>, String>,
         asked_ms: u64,
         now_ms: u64,
+        rules: Rules,
     ) {
         let Some(SideState { examination, changed_ms, .. }) = self.sides.get_mut(region) else { return };
         if asked_ms <= examination.asked_ms.max(*changed_ms) {
@@ -137,7 +138,12 @@ impl ManagedState {
         }
         (examination.asked_ms, examination.answered_ms) = (asked_ms, now_ms);
         match answer {
-            Ok(findings) => (examination.findings, examination.failure) = (findings, None),
+            Ok(findings) => {
+                if rules.finds_gaps() && findings.iter().any(Finding::is_gap) {
+                    examination.gap_ms = Some(now_ms);
+                }
+                (examination.findings, examination.failure) = (findings, None);
+            }
             Err(why) => {
                 examination.failure = Some(StatusFailure::after(examination.failure.as_ref(), why, now_ms))
             }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use baton_plan::finding::Finding;
 use baton_plan::managed::{Job, Verb};
 use baton_plan::since::Rules;
-use baton_plan::stored::since_7;
+use baton_plan::stored::{since_7, since_8};
 use serde::{Deserialize, Serialize};
 
 use crate::log::{AgentInstance, Stamp};
@@ -184,6 +184,9 @@ pub struct Examination {
     pub asked_ms: u64,
     /// When it last answered or failed.
     pub answered_ms: u64,
+    /// When it last found a way around the keeper.
+    #[serde(with = "since_8")]
+    pub gap_ms: Option<u64>,
 }
 
 /// How the data of a side relates to the writer's.

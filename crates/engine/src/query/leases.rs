@@ -59,7 +59,7 @@ impl State {
         };
         let retained = lease.seen().keepers.iter().flatten().flat_map(|status| {
             let region = &status.keeper.region;
-            status.retained.iter().map(move |port| format!("; {region} still protects {}", format_port(port)))
+            status.retained.iter().map(move |port| format!("; {region} also protects {}", format_port(port)))
         });
         Some(terms + &String::from_iter(retained))
     }

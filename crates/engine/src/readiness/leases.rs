@@ -117,7 +117,9 @@ fn warnings(state: &State, name: &str, lease: &Lease) -> Vec<Problem> {
                 format!("on the host in {region}: upgrade to Linux 6.9, or reload without `flush ruleset`"),
             )
         });
-    let of_ports = lease.seen().keepers.iter().flatten().flat_map(|status| {
+    // The keepers of a managed service learn further ports.
+    let keepers = lease.seen().keepers.iter().flatten().filter(|_| !state.services.is_managed(name));
+    let of_ports = keepers.flat_map(|status| {
         let region = &status.keeper.region;
         status.retained.iter().map(format_port).map(move |port| {
             Problem::new(

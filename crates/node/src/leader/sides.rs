@@ -1,6 +1,7 @@
 //! Asks the sides of managed services for their `status`, their findings and their progress, and records the answers.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use baton_api::{ReadOutput, from_agent, to_agent};
@@ -167,15 +168,18 @@ impl SideQuestion {
             let value = |name: &str| {
                 copy.and_then(|region| service.file.side(region)).map_or("", |side| side.value(name))
             };
-            let ports =
-                Vec::from_iter(service.protected_ports(&self.region).map(|port| port.to_string())).join(",");
+            let keeper = service.lease_of(&self.region).and_then(|(lease, side)| lease.keeper(side));
+            let retained = keeper.into_iter().flat_map(|keeper| &keeper.retained).map(SocketAddr::port);
+            let poolers = service.file.poolers.iter().filter(|pooler| pooler.agent == self.agent);
             self.query(
                 service,
                 service.file.examine.as_ref()?,
                 &[
                     ("standby-host", value("host")),
                     ("standby-port", value("port")),
-                    ("protected-ports", &ports),
+                    ("protected-ports", &list_ports(service.protected_ports(&self.region))),
+                    ("retained-ports", &list_ports(retained)),
+                    ("pooler-ports", &list_ports(poolers.map(|pooler| pooler.port))),
                 ],
             )
         })?;
@@ -248,6 +252,10 @@ impl SideQuestion {
             }
         }
     }
+}
+
+fn list_ports(ports: impl Iterator<Item = u16>) -> String {
+    Vec::from_iter(ports.map(|port| port.to_string())).join(",")
 }
 
 /// The agent that answers for a side, and its query for a verb with further parameters.

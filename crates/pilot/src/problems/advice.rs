@@ -74,7 +74,7 @@ fn render<'a>(facts: &Facts<'a>, why: Why<'a>) -> Advice<'a> {
         }
         Why::Unfenced(other) => {
             let next = service.remedy(writer, Obstacle::NoFence);
-            advice(format!("{other} may still take writes{}", explain_fence(&next)), next)
+            advice(format!("{other} may still take writes{}", explain_fence(facts, &next)), next)
         }
         // The order replaces a move that is under way.
         Why::Takeover(_) if let Some((run, _)) = facts.state.managed_move(service.name) => {
@@ -154,17 +154,22 @@ fn advise_despite<'a>(
             )
         }
         _ if obstacle == Obstacle::NoKeeper => String::new(),
-        _ => explain_fence(&next),
+        _ => explain_fence(facts, &next),
     };
     advice(format!("Baton does not fail over, because {}{way_out}", service.describe(side, obstacle)), next)
 }
 
 /// A further sentence, if the step ends the writes of a side.
-fn explain_fence(next: &Next<'_>) -> String {
+fn explain_fence(facts: &Facts<'_>, next: &Next<'_>) -> String {
     match next {
         Next::CheckKeeper(region) => format!(
             ". The host in {region} answers, but its keeper does not. If that cannot start, switch the host off, and record that"
         ),
+        Next::DeclareOff(_, region) if facts.service.has_gap(region) => {
+            format!(
+                ". Clients can reach the server in {region} around its keeper. If that host is off, record that"
+            )
+        }
         Next::DeclareOff(_, region) => format!(". If the host in {region} is off, record that"),
         _ => String::new(),
     }

@@ -44,9 +44,9 @@ impl State {
         asked_ms: u64,
         answer: &Result<Vec<Finding>, String>,
     ) -> Reply {
-        self.require_managed(name)?;
+        let rules = self.require_managed(name)?.rules;
         self.services.change_managed(at, name, None, |record| {
-            record.note_findings(region, answer.clone(), asked_ms, at.stamp.time_ms)
+            record.note_findings(region, answer.clone(), asked_ms, at.stamp.time_ms, rules)
         });
         Ok(Answer::Done)
     }

@@ -292,10 +292,7 @@ impl Judge<'_> {
         if from == side {
             return skip(format!("{side} stays the primary"));
         }
-        // After a stop, the gap in a keeper's cover matters no more, but `status` must say so.
-        if service.has_gap(from) && !service.is_declared_lost(from) && self.role(from)? != Role::Stopped {
-            return Err(self.object(side, Obstacle::NoFence));
-        }
+        self.require_no_way_around()?;
         if service.is_open(from) {
             self.require_successor(&[])?;
         }
@@ -303,10 +300,22 @@ impl Judge<'_> {
         Err(Verdict::Done(format!("{from} answers no client").into()))
     }
 
+    /// After a stop, the gap in a keeper's cover matters no more, but `status` must say so.
+    fn require_no_way_around(&self) -> Result<(), Verdict> {
+        let (service, Task { from, side, .. }) = (&self.service, self.task);
+        let is_open =
+            service.has_gap(from) && !service.is_declared_lost(from) && service.may_write(self.role(from)?);
+        require(!is_open, || self.object(side, Obstacle::NoFence))
+    }
+
     fn promote(&self) -> Result<(), Verdict> {
         let (service, Task { from, side, acceptance, .. }) = (&self.service, self.task);
         if from != side {
             self.close(from)?;
+            // The fence has outdated its last answer.
+            if service.rules.finds_gaps() {
+                self.require_no_way_around()?;
+            }
         }
         let waited_ms = service.now.time_ms.saturating_sub(self.runnable_ms);
         let budget_ms = service.file.rescue.as_ref().map_or(0, |rescue| rescue.budget_ms);

@@ -1,6 +1,7 @@
 //! Whether clients reach a side, and whether Baton can end that.
 
 use baton_lease::{Lease, Progress};
+use baton_plan::finding::Finding;
 
 use super::ManagedService;
 use crate::managed::Role;
@@ -61,7 +62,8 @@ impl<'a> ManagedService<'a> {
     /// Whether clients can reach a side past its keeper.
     pub fn has_gap(&self, region: &str) -> bool {
         let Some((lease, side)) = self.lease_of(region) else { return false };
-        (lease.coverage(side).has_gap() || self.unprotected_address(region).is_some())
+        let is_found = self.rules.finds_gaps() && self.findings(region).any(Finding::is_gap);
+        (lease.coverage(side).has_gap() || self.unprotected_address(region).is_some() || is_found)
             && !lease.is_declared_off(side)
     }
 
@@ -77,7 +79,13 @@ impl<'a> ManagedService<'a> {
             .lease_of(region)
             .is_some_and(|(lease, side)| !matches!(lease.ending(side), Progress::Blocked(_)));
         self.is_declared_lost(region)
-            || can_end && (!self.has_gap(region) || self.role(region) == Some(Role::Stopped))
+            || can_end
+                && (!self.has_gap(region) || self.role(region).is_some_and(|role| !self.may_write(role)))
+    }
+
+    /// Whether a server in this role may take the writes of a client that reaches it. A `stop` may leave a standby.
+    pub(crate) fn may_write(&self, role: Role) -> bool {
+        role != Role::Stopped && !(role == Role::Standby && self.rules.finds_gaps())
     }
 
     /// Whether the permit can pass to a side.
