@@ -10,6 +10,7 @@ from trials import (
     faults,
     haproxy_kit,
     hosts,
+    joined_upgrade,
     keepers,
     losses,
     managed,
@@ -29,13 +30,14 @@ from trials import (
     sentinel,
     setup,
     sides,
+    stewardship,
     takeover,
     traffic,
     upgrade,
 )
 from trials.trial import Trial
 
-MODULES = [managed, postgres, rebuilds, sides, redis, mysql, rescue, fallbacks, upgrade, traffic, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, setup, takeover, routine, routing, sentinel, keepers, mysql_example, patroni, copies, losses, readiness, faults, predictions]
+MODULES = [managed, postgres, rebuilds, stewardship, sides, redis, mysql, rescue, fallbacks, upgrade, joined_upgrade, traffic, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, setup, takeover, routine, routing, sentinel, keepers, mysql_example, patroni, copies, losses, readiness, faults, predictions]
 TRIALS: dict[str, Trial] = {name: trial for module in MODULES for name, trial in module.group.trials.items()}
 
 

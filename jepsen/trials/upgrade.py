@@ -13,6 +13,9 @@ from trials.redis import with_redis
 from trials.store import Store
 from trials.trial import Group, Suite
 
+# The first cluster version whose agents have the drivers of this release.
+NATIVE_DRIVERS = 7
+
 
 class ReleasedStore(Store[Server]):
     """All of Baton's processes begin with the released program."""
@@ -63,7 +66,8 @@ def upgrade(store: ReleasedStore) -> None:
     store.replace("coordinator", "north")
     store.cluster.lead_from("north")
     store.await_whole()
-    require_old_driver(store)
+    if released_version < NATIVE_DRIVERS:
+        require_old_driver(store)
     store.fail_over()
 
     store.replace("coordinator", "east")
