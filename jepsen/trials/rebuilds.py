@@ -10,8 +10,8 @@ from trials.trial import Group
 
 # The driver writes only to a draft, between `fchmod` and `rename`.
 CALLS = ["rename", "mkdir", "rmdir", "symlink", "chmod", "fchmod", "copy_file_range", "unlink", "unlinkat"]
-# The old content has a thousand files, so later calls of one kind are sampled.
-MAX_IN_TURN = {"unlinkat": 5}
+# The old content has a thousand files, and each rewind brings more log than the one before. So later calls of one kind are sampled.
+MAX_IN_TURN = {"unlinkat": 5, "rename": 80}
 OWN_FILES = ["log/dump.sql", "space/notes"]
 INNER_FILE = "a dump among the databases"
 LOST_ROW = "a row that only east has"
