@@ -3,6 +3,8 @@
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
 use std::os::unix::net::UnixStream;
+use std::sync::mpsc;
+use std::thread;
 use std::time::Duration;
 
 /// Bytes read of an answer at most. The longest answer lists the servers of one backend.
@@ -32,7 +34,7 @@ pub fn is_plain(name: &str) -> bool {
 pub struct Socket<'a> {
     /// A path, or HOST:PORT.
     pub address: &'a str,
-    /// For the connection, and for each answer.
+    /// For the lookup of its name, for the connection, and for each answer.
     pub timeout: Duration,
 }
 
@@ -71,7 +73,8 @@ impl Socket<'_> {
             return Ok(Box::new(stream));
         }
         let mut stream = Err(io::Error::from(io::ErrorKind::AddrNotAvailable));
-        for address in self.address.to_socket_addrs()? {
+        let name = self.address.to_owned();
+        for address in within(self.timeout, move || name.to_socket_addrs())? {
             stream = stream.or_else(|_| TcpStream::connect_timeout(&address, self.timeout));
         }
         let stream = stream?;
@@ -81,5 +84,26 @@ impl Socket<'_> {
     }
 }
 
+/// The system's resolver takes no time limit, so a lookup that is late ends in the background.
+fn within<T: Send + 'static>(
+    limit: Duration,
+    look_up: impl FnOnce() -> io::Result<T> + Send + 'static,
+) -> io::Result<T> {
+    let (sender, receiver) = mpsc::channel();
+    thread::Builder::new().spawn(move || _ = sender.send(look_up()))?;
+    receiver.recv_timeout(limit).map_err(|_| io::Error::other("the lookup of its name has timed out"))?
+}
+
 trait Stream: Read + Write {}
 impl<T: Read + Write> Stream for T {}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lookup_that_never_ends_is_given_up() {
+        let (_silent, answer) = mpsc::channel::<()>();
+        assert!(within(Duration::ZERO, move || Ok(answer.recv())).is_err());
+    }
+}
