@@ -132,6 +132,11 @@ pub(super) fn status(side: &Side) -> Result<Outputs> {
         Some(Phase::Stopping) if side.has_stopped()? => Ok(of_stopped(side)),
         Some(Phase::Running) if !side.file("promote").exists() => match Session::local(side)? {
             Ok(session) => of_running(side, &session),
+            // The canary shows this for a primary.
+            Err(error) if error.kind == NoLogin::Busy && side.file(STANDBY_SIGNAL).exists() => {
+                let warning = format!("the copy in {} takes no clients: {error}", side.values.get("region"));
+                Ok([of_unreachable(side)?, vec![("warning", warning)]].concat())
+            }
             Err(error) if matches!(error.kind, NoLogin::Closed | NoLogin::Busy) => of_unreachable(side),
             Err(error) => Err(error.into()),
         },
