@@ -13,6 +13,7 @@
 //! | Which findings do drivers share, and which refuse a verb? | `findings` |
 //! | Which programs lead clients to a server's Unix socket, around its keeper? | `relays` |
 //! | How does a server without timelines name its history? | `lineage` |
+//! | Which commits of a former Redis or MySQL primary need a person? | `late` |
 //! | What do `export` and `import` get and give? | `rescue` |
 //! | How does an agent send the canary of a driver? | `canary` |
 //! | Which servers does `baton discover` find? | `discovery` |
@@ -29,6 +30,7 @@ mod fields;
 mod findings;
 pub mod haproxy;
 mod host;
+mod late;
 mod lineage;
 mod mysql;
 pub mod net;

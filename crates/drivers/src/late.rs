@@ -1,0 +1,91 @@
+//! A failover has announced the loss of the commits before its promotion. Later ones came past the fence, as through the Unix socket.
+
+use std::time::UNIX_EPOCH;
+
+use anyhow::Result;
+
+use crate::lineage;
+
+/// Redis keeps times in whole seconds.
+const MARGIN_MS: u64 = 2000;
+const WAKING_MS: u64 = 2000;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Author {
+    /// The server itself, or Baton.
+    Upkeep,
+    Canary,
+    Client,
+}
+
+/// The commits of a former primary from after the promotion.
+#[derive(Debug, Default)]
+pub(crate) struct Late {
+    has_client: bool,
+    has_canary: bool,
+    /// The times of the first and the last one.
+    span_ms: Option<(u64, u64)>,
+}
+
+impl Late {
+    pub(crate) fn note(&mut self, author: Author, at_ms: u64) {
+        if author != Author::Upkeep {
+            let (first_ms, last_ms) = self.span_ms.unwrap_or((at_ms, at_ms));
+            self.span_ms = Some((first_ms.min(at_ms), last_ms.max(at_ms)));
+            self.has_client |= author == Author::Client;
+            self.has_canary |= author == Author::Canary;
+        }
+    }
+
+    /// A frozen server that wakes up commits the requests that had reached it before the fence, and can answer none of them.
+    /// The canary uses TCP, so a late write of it marks that moment.
+    fn is_from_waking(&self) -> bool {
+        self.has_canary && self.span_ms.is_some_and(|(first_ms, last_ms)| last_ms - first_ms <= WAKING_MS)
+    }
+
+    /// Why a person must decide about the commits that a search has found, or could not find.
+    pub(crate) fn objection(found: &Result<Late>) -> Option<String> {
+        match found {
+            Ok(late) if !late.has_client || late.is_from_waking() => None,
+            Ok(_) => Some("clients have used this server after the promotion".to_owned()),
+            Err(error) => Some(format!("this server may have commits from after the promotion: {error:#}")),
+        }
+    }
+}
+
+pub(crate) fn now_ms() -> u64 {
+    UNIX_EPOCH.elapsed().map_or(0, |time| time.as_millis() as u64)
+}
+
+/// Looks for late commits. `search` gets the time after which they lie, by the clock of this host, which has also stamped them.
+/// A lineage of release 0.7 has no time, so its failover counts as announced in full.
+pub(crate) fn find(
+    lineage: &str,
+    primary_now_ms: u64,
+    search: impl FnOnce(u64) -> Result<Late>,
+) -> Result<Late> {
+    let Some(promoted_ms) = lineage::promoted_ms(lineage) else { return Ok(Late::default()) };
+    search((now_ms() + promoted_ms + MARGIN_MS).saturating_sub(primary_now_ms))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Author::{Canary, Client, Upkeep};
+    use super::*;
+
+    #[test]
+    fn a_late_commit_of_a_client_needs_a_person_unless_the_server_has_just_woken_up() {
+        for (commits, asks) in [
+            (&[(Upkeep, 0), (Canary, 9000)][..], false),
+            (&[(Client, 0)], true),
+            (&[(Upkeep, 0), (Client, 0)], true),
+            (&[(Client, 300), (Canary, 0), (Upkeep, 9000)], false),
+            (&[(Canary, 0), (Client, 300), (Client, 9000)], true),
+        ] {
+            let mut late = Late::default();
+            commits.iter().for_each(|(author, at_ms)| late.note(*author, *at_ms));
+            assert_eq!(Late::objection(&Ok(late)).is_some(), asks, "{commits:?}");
+        }
+        assert!(Late::objection(&Err(anyhow::anyhow!("its log is encrypted"))).is_some());
+    }
+}
