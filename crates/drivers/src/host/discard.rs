@@ -22,17 +22,24 @@ pub(crate) fn set_aside(directory: &Path, prefix: &str, entries: &[PathBuf]) -> 
     let aside = directory.join(format!("{prefix}{}", UNIX_EPOCH.elapsed()?.as_millis()));
     fs::create_dir(&aside).with_context(|| format!("cannot create {}", aside.display()))?;
     for entry in entries.iter().filter(|entry| entry.exists()) {
-        files::rename(entry, &files::within(&aside, entry))?;
+        files::rename(entry, &files::within(&aside, entry))
+            .inspect_err(|_| _ = put_back(directory, &aside))?;
     }
     Ok(aside)
 }
 
-/// Undoes `set_aside`.
+/// Undoes `set_aside`. An entry whose place has been taken since stays aside.
 pub(crate) fn put_back(directory: &Path, aside: &Path) -> Result<()> {
-    files::list(aside)?
-        .iter()
-        .try_for_each(|entry| files::rename(entry, &files::within(directory, entry)))?;
-    fs::remove_dir(aside).with_context(|| format!("cannot remove {}", aside.display()))
+    for entry in files::list(aside)? {
+        let place = files::within(directory, &entry);
+        if fs::symlink_metadata(&place).is_err() {
+            files::rename(&entry, &place)?;
+        }
+    }
+    if fs::remove_dir(aside).is_err() {
+        println!("earlier files of the server stay in {}", aside.display());
+    }
+    Ok(())
 }
 
 /// Whether an earlier attempt has saved something here. Other users may write to the same directory, so only the agent
@@ -44,10 +51,31 @@ pub(crate) fn is_saved(path: &Path, data: &Path) -> bool {
 
 /// Lets `write` create a draft, which gets its name only when it is whole and on the disk.
 pub(crate) fn save(path: &Path, write: impl FnOnce(&Path) -> Result<()>) -> Result<()> {
-    let draft = path.with_file_name(format!(".{}.part", files::name(path)));
-    remove(&draft)?;
-    let saved = write(&draft).and_then(|()| files::sync(&draft)).and_then(|()| files::rename(&draft, path));
-    saved.and(remove(&draft))
+    save_through(&path.with_file_name(format!(".{}.part", files::name(path))), path, write)
+}
+
+/// The same with a draft that the caller can find again after a kill.
+pub(crate) fn save_through(draft: &Path, path: &Path, write: impl FnOnce(&Path) -> Result<()>) -> Result<()> {
+    remove(draft)?;
+    let saved = write(draft).and_then(|()| files::sync(draft)).and_then(|()| files::rename(draft, path));
+    saved.and(remove(draft))
+}
+
+pub(crate) fn modified_ms(path: &Path) -> Result<u64> {
+    let time = fs::metadata(path).and_then(|found| found.modified());
+    Ok(
+        time.with_context(|| format!("cannot use {}", path.display()))?
+            .duration_since(UNIX_EPOCH)?
+            .as_millis() as u64,
+    )
+}
+
+/// The sentences of `release` about saved data.
+pub(crate) fn describe(saved: &[PathBuf]) -> Vec<String> {
+    saved
+        .iter()
+        .map(|path| format!("{} has data that Baton has saved before a rebuild", path.display()))
+        .collect()
 }
 
 /// Deletes all of these saved files except the newest.
@@ -70,5 +98,20 @@ mod tests {
         assert!(!is_saved(path, data));
         save(path, |draft| Ok(fs::write(draft, "whole")?)).unwrap();
         assert!(is_saved(path, data));
+    }
+
+    #[test]
+    fn a_file_that_was_set_aside_never_replaces_a_newer_one() {
+        let folder = tempfile::tempdir().unwrap();
+        let entries = ["changed", "other"].map(|name| folder.path().join(name));
+        entries.iter().for_each(|path| fs::write(path, "old").unwrap());
+        let aside = set_aside(folder.path(), "aside-", &entries).unwrap();
+        fs::write(&entries[0], "new").unwrap();
+        put_back(folder.path(), &aside).unwrap();
+        let [changed, other] = entries;
+        assert_eq!(
+            [changed, other, aside.join("changed")].map(|path| fs::read_to_string(path).unwrap()),
+            ["new", "old", "old"]
+        );
     }
 }
