@@ -184,6 +184,65 @@ def discarded_writes_are_kept(store: Store[Redis]) -> None:
 
 
 @group.trial(with_redis())
+def late_writes_need_a_person(store: Store[Redis]) -> None:
+    store.manage()
+    store.pause_client()
+    store.world.cut("east")
+    store.client.turn.release()
+    wait_for("the failover", lambda: store.client.side() == "west")
+    store.client.await_writes(50)
+    store.east.ask("SET", "late", "precious")
+    store.world.heal("east")
+    store.swap()
+    discard(store, "east")
+
+
+def discard(store: Store[Redis], region: str) -> None:
+    """Baton asks, and then keeps the data in a file that it never deletes."""
+    store.await_page("nobody has announced")
+    store.cluster.baton("service", "discard", "shop", region, "--reason", "the saved file will do")
+    store.await_whole()
+    assert [b"precious" in file.read_bytes() and "announced" not in file.name for file in store.standby.data.glob("baton.discarded-*")] == [True]
+
+
+def added_side_has_keys(store: Store[Redis]) -> None:
+    """It is stopped, and has only a snapshot. With an append-only file, it does not even load that."""
+    settings = store.west.config.read_text()
+    store.west.config.write_text(f"{settings}appendonly no\n")
+    store.west.by_hand("start")
+    store.west.ask("SET", "foreign", "precious")
+    store.west.ask("SAVE")
+    store.west.by_hand("stop")
+    store.west.config.write_text(settings)
+    store.apply()
+    discard(store, "west")
+
+
+group.add("added-side-has-keys", added_side_has_keys, with_redis("save ''"))
+group.add("added-side-has-an-unread-snapshot", added_side_has_keys, with_redis())
+
+
+@group.trial(with_redis(f"{DURABLE}\nrequirepass sesame\nuser repl on >open +psync +replconf +ping", "sesame"))
+def own_login_stays(store: Store[Redis]) -> None:
+    """The old primary takes it from the new one. The deletion gives it back to a copy that had to do without."""
+    store.west.config.write_text(f"{store.west.config.read_text()}masteruser repl\nmasterauth open\n")
+    store.manage(password=f"file:{write_file('password', 'sesame')}")
+    store.move()
+    assert "repl" in store.east.ask("CONFIG", "GET", "masteruser").split()
+    store.lose_primary()
+    store.await_whole()
+    for server in (store.west, store.east):
+        server.ask("ACL", "SETUSER", "repl", "-psync")
+    store.move()
+    assert "sesame" in store.east.ask("CONFIG", "GET", "masterauth")
+    for server in (store.east, store.west):
+        server.ask("ACL", "SETUSER", "repl", "+psync")
+    print(store.cluster.baton("service", "delete", "shop"))
+    assert "masteruser repl" in store.east.config.read_text().replace('"', "")
+    store.manage(password=f"file:{ROOT}/password")
+
+
+@group.trial(with_redis())
 def flushed_and_full(store: Store[Redis]) -> None:
     """Neither a flush nor a full memory removes the lineage."""
     store.manage()

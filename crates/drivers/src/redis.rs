@@ -7,6 +7,8 @@
 //! | Where do the lineage and the position come from? | `mark`, `mark.lua` |
 //! | What would hurt in a move? | `examine`; `findings` decides, and `settings.txt` classes all settings |
 //! | How does the primary change? | `switch`: the verbs `prepare`, `stop` and `promote` |
+//! | May the data of a side be replaced? | `surplus`, `idle.lua` |
+//! | With which login does a copy replicate? | `login` |
 //! | What do the other verbs do? | the files with their names |
 
 mod config;
@@ -15,6 +17,7 @@ pub(crate) mod discovery;
 mod examine;
 mod findings;
 mod follow;
+mod login;
 mod mark;
 #[cfg(test)]
 mod recorded;
@@ -22,6 +25,7 @@ mod release;
 mod session;
 mod side;
 mod status;
+mod surplus;
 mod switch;
 
 use anyhow::Result;
@@ -40,7 +44,7 @@ pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
         "examine" => return examine::find(side).map(crate::findings::outputs),
         "start" => side.start()?,
         "guard" => boot_guard::install(&side.values, side.unit()?)?,
-        "release" => release::release(side)?,
+        "release" => return release::release(side),
         "follow" => follow::follow(side)?,
         "prepare" => switch::prepare(side)?,
         "stop" => switch::stop(side)?,

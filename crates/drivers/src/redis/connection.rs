@@ -22,12 +22,21 @@ impl Connection {
         address: &Address,
         user: &str,
     ) -> Result<Connection, Failure> {
+        Connection::by_tcp_as(values, address, user, values.variable(PASSWORD)).await
+    }
+
+    pub(super) async fn by_tcp_as(
+        values: &Values,
+        address: &Address,
+        user: &str,
+        password: &str,
+    ) -> Result<Connection, Failure> {
         let mut stream = connect_tcp(&address.host, address.port).await?;
         let tls = Tls::trusting(values.get("tls")).presenting(values.get("tls-cert"), values.get("tls-key"));
         if !tls.is_off() {
             stream = tls::handshake(&tls, &address.host, stream).await?;
         }
-        Connection(stream).log_in(user, values.variable(PASSWORD)).await
+        Connection(stream).log_in(user, password).await
     }
 
     pub(super) async fn by_socket(values: &Values, socket: &Path) -> Result<Connection, Failure> {
@@ -71,7 +80,17 @@ impl Connection {
 
     /// The request of the canary.
     pub(crate) async fn count_write(&mut self, sender: &str) -> Result<u64, Failure> {
-        self.ask(&["INCR", &format!("baton:canary:{sender}")]).await
+        let key = format!("baton:canary:{sender}");
+        let count = self.ask(&["INCR", &key]).await?;
+        // All keys with the same number below this one share one idle time, and `follow` needs that of the canary.
+        Ok(if count == 1 {
+            self.ask(&["INCRBY", &key, "10000"]).await.or_else(|failure| match failure.cause {
+                Cause::Refused => Ok(count),
+                _ => Err(failure),
+            })?
+        } else {
+            count
+        })
     }
 }
 

@@ -31,7 +31,9 @@ pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
     }
     let own = read_server(session)?;
     let mut all = of_setup(side, session, &own)?;
+    let snapshot_bytes = side.file("dbfilename").metadata().map_or(0, |file| file.len());
     all.extend(findings::of_server(&side.values, &own));
+    all.extend(findings::of_disk(&own, files::free_bytes(side.data())?, snapshot_bytes));
     all.extend(rival(session)?);
     let unit = side.unit()?;
     all.extend(boot_guard::optional_finding(&side.values, unit.as_ref())?);

@@ -12,6 +12,7 @@ use crate::findings::{Listener, Rule, about, of_differences, of_listeners, of_ru
 
 /// As a replica of nobody, an older server never tells systemd that it has started.
 const MIN_VERSION: [u16; 3] = [6, 2, 2];
+const MIN_FREE_BYTES: u64 = 16 << 20;
 const SETUP: [Rule<'_>; 4] = [
     ("cluster-enabled", "no", "the server fails over by itself"),
     ("replica-read-only", "yes", "a copy would take writes"),
@@ -96,32 +97,36 @@ pub(super) fn of_arguments(settings: &Fields, directives: &Fields) -> Option<Fin
 }
 
 /// The other findings about a server in either role.
-pub(super) fn of_server(values: &Values, Server { info, settings, .. }: &Server) -> Vec<Finding> {
-    let cannot_save =
-        ["rdb_last_bgsave_status", "aof_last_write_status"].iter().any(|name| info.get(name) != "ok");
+pub(super) fn of_server(values: &Values, Server { settings, .. }: &Server) -> Vec<Finding> {
     let listeners =
         ["port", "tls-port"].map(|setting| Listener { setting, port: settings.get(setting), addresses: "*" });
-    let others = [
-        when(
-            cannot_save,
-            Unfit,
-            "disk",
-            &format!(
-                "the server cannot write its files in {}, so it refuses writes as a primary; make room",
-                settings.get("dir")
-            ),
-        ),
-        when(
-            settings.get("replica-priority") == "0",
-            Unfit,
-            "replica-priority",
-            "replica-priority 0 says that it must never take over; raise that, or give the side `failover: never`",
-        ),
-    ];
+    let priority = when(
+        settings.get("replica-priority") == "0",
+        Unfit,
+        "replica-priority",
+        "replica-priority 0 says that it must never take over; raise that, or give the side `failover: never`",
+    );
     let mut all = of_listeners(values, &listeners);
     all.extend(of_rules(Risk, settings, &[("rdma-port", "0", "no keeper can close it")]));
-    all.extend(others.into_iter().flatten());
+    all.extend(priority);
     all
+}
+
+/// A start forgets the result of the last save, so the free space counts too. A new snapshot is written beside the old one.
+pub(super) fn of_disk(
+    Server { info, settings, .. }: &Server,
+    free_bytes: u64,
+    snapshot_bytes: u64,
+) -> Option<Finding> {
+    let has_failed =
+        ["rdb_last_bgsave_status", "aof_last_write_status"].iter().any(|name| info.get(name) != "ok");
+    let saves = settings.get("appendonly") == "yes" || !settings.get("save").is_empty();
+    let (kind, harm) = match has_failed || saves {
+        true => (Unfit, "it refuses writes as a primary"),
+        false => (Risk, "it could not take a full copy"),
+    };
+    let text = format!("the server cannot write its files in {}, so {harm}; make room", settings.get("dir"));
+    when(has_failed || free_bytes < snapshot_bytes.max(MIN_FREE_BYTES), kind, "disk", &text)
 }
 
 pub(super) fn of_copy(own: &Server, primary: &Server) -> Result<Vec<Finding>> {
@@ -198,7 +203,7 @@ fn missing_users(own: &Server, primary: &Server) -> Vec<String> {
     let counts = |word: &&str| {
         ["on", "nopass"].contains(word)
             || word.starts_with('#')
-            || is_same_version && word.starts_with(['+', '~', '%', '&'])
+            || is_same_version && word.starts_with(['+', '-', '~', '%', '&'])
     };
     let parse = |line: &String| {
         let mut words = line.split(' ').skip(1);
@@ -209,7 +214,11 @@ fn missing_users(own: &Server, primary: &Server) -> Vec<String> {
     };
     let present = Vec::from_iter(present.iter().map(parse));
     let is_missing = |(name, rules): &(String, BTreeSet<String>)| {
-        rules.contains("on") && !present.iter().any(|(other, own)| other == name && own.is_superset(rules))
+        let forbids = |rule: &String| rule.starts_with('-') && rule != "-@all";
+        let allows_all = |own: &BTreeSet<String>| {
+            rules.difference(own).all(|rule| rule.starts_with('-')) && !own.difference(rules).any(forbids)
+        };
+        rules.contains("on") && !present.iter().any(|(other, own)| other == name && allows_all(own))
     };
     wanted.iter().map(parse).filter(is_missing).map(|(name, _)| name).collect()
 }

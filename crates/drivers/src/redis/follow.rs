@@ -1,63 +1,27 @@
 //! The verb `follow`. While it runs, the side cannot take over, so it ends when the primary is gone.
 
-use std::fs;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 
-use super::connection::PASSWORD;
 use super::examine::require_setup;
+use super::login::Login;
 use super::mark::{self, Mark};
 use super::session::{Session, numbered, part};
 use super::side::{FOLLOW_NOBODY, Side};
+use super::surplus::{self, DISCARDED, Surplus, Verdict};
 use crate::exit::own_commits;
 use crate::failure::{Cause, has_cause};
 use crate::fields::Fields;
 use crate::host::daemon::Daemon;
+use crate::host::discard;
 use crate::host::owner::as_owner_of;
-use crate::host::{discard, files};
-use crate::lineage;
+use crate::late::{self, Late};
 use crate::progress::Progress;
 use crate::runtime::wait_until;
 
-const DISCARDED: &str = "baton.discarded-";
-/// Each restart of a primary leaves a saved file on its copies.
-const MAX_SAVED: usize = 3;
 const MAX_FULL_COPIES: u64 = 3;
 const CONNECT_PATIENCE: Duration = Duration::from_secs(10);
-
-/// What a side has beyond the data of its primary.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) enum Surplus {
-    Nothing,
-    /// It may have writes that the primary lacks.
-    Writes,
-    OtherDatabase {
-        keys: u64,
-    },
-}
-
-impl Surplus {
-    /// Each server is given by its `INFO` and its lineage.
-    pub(super) fn of((own, lineage): (&Fields, &str), (primary, wanted): (&Fields, &str)) -> Result<Surplus> {
-        let keys =
-            numbered(own, "db").map(|value| part(value, "keys")?.parse::<u64>().ok()).sum::<Option<u64>>();
-        let keys = keys
-            .context("the server's count of keys is no number")?
-            .saturating_sub((lineage != lineage::NONE).into());
-        let stream = own.require("master_replid")?;
-        let is_contained = stream == primary.require("master_replid")?
-            || stream == primary.get("master_replid2")
-                && own.number("master_repl_offset")? < primary.number("second_repl_offset")?;
-        Ok(if keys == 0 || is_contained || lineage == wanted {
-            Surplus::Nothing
-        } else if lineage == lineage::NONE || lineage::database(lineage) == lineage::database(wanted) {
-            Surplus::Writes
-        } else {
-            Surplus::OtherDatabase { keys }
-        })
-    }
-}
 
 pub(super) fn follow(side: &Side) -> Result<()> {
     let (values, address) = (&side.values, side.values.primary()?);
@@ -66,22 +30,14 @@ pub(super) fn follow(side: &Side) -> Result<()> {
         .as_deref()
         .and_then(|mark| mark.split(' ').next())
         .context("the primary has no lineage yet")?;
-    start_with_or_without_files(side)?;
+    start_with_or_without_files(side, wanted)?;
     let (session, primary) = (&mut Session::local(side)?, &mut Session::remote(side, &address)?);
     require_setup(side, session)?;
     if session.info()?.require("role")? == "master" {
         session.run(&FOLLOW_NOBODY)?;
     }
-    let mark = Mark::read(side, session)?;
-    match Surplus::of((&session.info()?, &mark.lineage), (&primary.info()?, wanted))? {
-        Surplus::Nothing => {}
-        Surplus::OtherDatabase { keys } if values.get("discard") != "all" => {
-            return Err(own_commits(format!("this server has {keys} keys of another database")));
-        }
-        _ => save(side, session, primary, &mark)?,
-    }
-    session.run(&["CONFIG", "SET", "masteruser", values.get("user")])?;
-    session.run(&["CONFIG", "SET", "masterauth", values.variable(PASSWORD)])?;
+    secure_data(side, session, primary, wanted)?;
+    Login::choose(side, session, &address)?.apply(session)?;
     if !values.get("tls").is_empty() {
         session.run(&["CONFIG", "SET", "tls-replication", "yes"])?;
     }
@@ -89,12 +45,52 @@ pub(super) fn follow(side: &Side) -> Result<()> {
     await_link(side, primary)
 }
 
-fn start_with_or_without_files(side: &Side) -> Result<()> {
+fn decide(
+    side: &Side,
+    surplus: Surplus,
+    wanted: &str,
+    search: impl FnOnce(u64) -> Result<Late>,
+) -> Result<Verdict> {
+    let primary = Session::remote(side, &side.values.primary()?)?.info()?;
+    let primary_now_ms = primary.number("server_time_usec")? / 1000;
+    Ok(surplus.decide(side.values.get("discard") == "all", || late::find(wanted, primary_now_ms, search)))
+}
+
+/// Succeeds if a full copy would delete nothing that exists only in this server.
+fn secure_data(side: &Side, session: &mut Session, primary: &mut Session, wanted: &str) -> Result<()> {
+    let (mark, info) = (Mark::read(side, session)?, session.info()?);
+    let snapshot = surplus::read_snapshot(side)?;
+    let surplus = Surplus::of((&info, &mark.lineage), snapshot.as_deref(), (&primary.info()?, wanted))?;
+    // An earlier attempt has found no late write in the same data, and has renewed the snapshot since.
+    let was_checked = discard::is_saved(&surplus::saved_file(side, &info, &mark, true)?, side.data());
+    let verdict = decide(side, surplus, wanted, |after_ms| match mark.has_restarted {
+        _ if was_checked || !mark.was_primary => Ok(Late::default()),
+        true => surplus::find_late_files(side, after_ms),
+        false if Mark::is_unchanged_since(side, after_ms) => Ok(Late::default()),
+        false => surplus::find_late_keys(session, after_ms),
+    })?;
+    match verdict {
+        Verdict::Replace => Ok(()),
+        Verdict::Ask(reason) => Err(own_commits(reason)),
+        Verdict::Save { is_announced } => {
+            let saved = surplus::saved_file(side, &info, &mark, is_announced)?;
+            surplus::save(side, (session, primary), surplus, &saved)
+        }
+    }
+}
+
+fn start_with_or_without_files(side: &Side, wanted: &str) -> Result<()> {
     let Err(error) = side.start() else { return Ok(()) };
-    if !side.is_absent() || !side.processes().is_empty() || !side.data().is_dir() {
+    let own = ["dbfilename", "appendfilename", "appenddirname"].map(|name| side.file(name));
+    if !side.is_absent() || !side.processes().is_empty() || !own.iter().any(|path| path.exists()) {
         return Err(error);
     }
-    let own = ["dbfilename", "appendfilename", "appenddirname"].map(|name| side.file(name));
+    let (lineage, was_primary) = Mark::last_seen(side)?;
+    let search =
+        |after_ms| if was_primary { surplus::find_late_files(side, after_ms) } else { Ok(Late::default()) };
+    if let Verdict::Ask(reason) = decide(side, Surplus::of_unreadable(&lineage, wanted), wanted, search)? {
+        return Err(own_commits(format!("{reason}; {error:#}")));
+    }
     let aside = as_owner_of(side.data(), || discard::set_aside(side.data(), DISCARDED, &own))?;
     if side.start().is_err() {
         as_owner_of(side.data(), || discard::put_back(side.data(), &aside))?;
@@ -102,34 +98,6 @@ fn start_with_or_without_files(side: &Side) -> Result<()> {
     }
     println!("the server did not start with its files; they are now in {}", aside.display());
     Ok(())
-}
-
-fn save(side: &Side, session: &mut Session, primary: &mut Session, mark: &Mark) -> Result<()> {
-    const SAVING: &str = "saving the data of this side";
-    // Data without a lineage has no position, so only its stream tells it from earlier data.
-    let name = match mark.lineage.rsplit_once('/') {
-        Some((_, promotion)) => promotion.to_owned(),
-        None => session.info()?.require("master_replid")?.to_owned(),
-    };
-    let saved = side.data().join(format!("{DISCARDED}{name}-{}.rdb", mark.position));
-    if !discard::is_saved(&saved, side.data()) {
-        let mut progress = Progress::begin(SAVING, None);
-        let mut watch = || {
-            progress.report(side.work(), SAVING);
-            primary.info().map(drop)
-        };
-        wait_until(|| watch().and_then(|()| Ok(session.info()?.number("rdb_bgsave_in_progress")? == 0)))?;
-        let written: Result<()> = session.ask_while(&["SAVE"], |_| watch());
-        written.with_context(|| format!("the data of this side cannot be saved; {}", side.complaint()))?;
-        let snapshot = side.data().join(session.settings()?.require("dbfilename")?);
-        discard::save(&saved, |draft| Ok(fs::hard_link(&snapshot, draft)?))?;
-    }
-    println!("this side may have writes that the primary lacks; its data is saved in {}", saved.display());
-    let mut earlier = files::list(side.data())?;
-    earlier.retain(|path| {
-        files::name(path).starts_with(DISCARDED) && files::name(path).ends_with(".rdb") && *path != saved
-    });
-    discard::keep_newest(earlier, MAX_SAVED - 1)
 }
 
 /// A stage of a full copy.

@@ -38,6 +38,7 @@ local function find_mark()
 end
 
 local mark = find_mark()
+local has_changed = mark.changes ~= changes
 local position = mark.position
 if mark.replid == replid then
   position = position + math.max(0, math.min(offset - mark.offset, STEP - 2))
@@ -51,7 +52,7 @@ if is_primary then
   if is_promotion or mark.writer ~= region then
     lineage = (lineage:match("^(.+)/") or new_id) .. "/" .. new_id
   end
-  if mark.changes ~= changes then
+  if has_changed then
     mark.committed = mark.committed + 1
   end
   local text = string.format("%s %s %s %.0f %.0f %.0f %.0f", lineage, region, replid, offset, mark.position + STEP, changes + 1, mark.committed)
@@ -69,4 +70,5 @@ end
 local has_restarted = not is_primary and mark.writer == region and run_id ~= field("run_id")
 local to_keep = has_restarted and kept or field("run_id") .. " " .. mark.text
 
-return {is_primary and 1 or 0, is_linked and 1 or 0, has_restarted and 1 or 0, mark.lineage, position, mark.committed, to_keep}
+return {is_primary and 1 or 0, is_linked and 1 or 0, mark.writer == region and 1 or 0, has_restarted and 1 or 0, mark.lineage, position, mark.committed, to_keep,
+  has_changed and 1 or 0, field("aof_enabled")}

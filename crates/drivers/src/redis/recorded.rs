@@ -1,12 +1,14 @@
 //! Tests with the real answers of the oldest and the newest Redis, and of Valkey. `recorded/record` makes them.
 
 use super::findings::{self, Server};
-use super::follow::{Stage, Surplus};
+use super::follow::Stage;
 use super::session::parse_info;
 use super::side::DEFAULTS;
+use super::surplus::{Surplus, Verdict};
 use crate::call::Values;
 use crate::fields::Fields;
 use crate::findings::summary;
+use crate::late::{Author, Late};
 
 const VERSIONS: [&str; 3] = ["6", "8", "valkey"];
 
@@ -62,6 +64,8 @@ fn each_harmful_setting_is_a_finding_of_its_kind() {
             ("user app on #old +@all", "user app on #new +@all", "unfit users:app"),
             ("user app on #old #new +@all", "user app on #new +@all", ""),
             ("user app on nopass +get", "user app on nopass +get +set", "unfit users:app"),
+            ("user app on nopass +@all -set", "user app on nopass +@all", "unfit users:app"),
+            ("user app on nopass +@all", "user app on nopass +@all -set", ""),
             ("", "user app off", ""),
             ("", "appendonly=yes", "risk persistence"),
             ("maxmemory-policy=allkeys-lru", "", "risk differences:maxmemory-policy"),
@@ -70,6 +74,7 @@ fn each_harmful_setting_is_a_finding_of_its_kind() {
             let all = [
                 findings::of_setup(values, own).unwrap(),
                 findings::of_server(values, own),
+                Vec::from_iter(findings::of_disk(own, u64::MAX, 0)),
                 findings::of_copy(own, primary).unwrap(),
             ];
             assert_eq!(summary(&all.concat()), expected, "{version}");
@@ -83,11 +88,25 @@ fn each_harmful_setting_is_a_finding_of_its_kind() {
 }
 
 #[test]
+fn a_full_disk_is_a_finding_although_no_save_has_failed() {
+    for (changes, free_mib, snapshot_mib, expected) in [
+        ("appendonly=yes", 17, 1, ""),
+        ("appendonly=yes", 1, 0, "unfit disk"),
+        ("save=60 1", 100, 200, "unfit disk"),
+        ("save=", 1, 0, "risk disk"),
+    ] {
+        let found = findings::of_disk(&server("8", changes), free_mib << 20, snapshot_mib << 20);
+        assert_eq!(summary(found.as_slice()), expected, "{changes}");
+    }
+}
+
+#[test]
 fn a_side_saves_its_data_unless_the_primary_provably_has_it() {
     for version in VERSIONS {
         let surplus = |changes, lineage| {
             Surplus::of(
                 (&answer(version, "replica").with(changes), lineage),
+                None,
                 (&answer(version, "promoted"), "shop/2"),
             )
         };
@@ -97,17 +116,62 @@ fn a_side_saves_its_data_unless_the_primary_provably_has_it() {
             ("it has restarted", "master_replid=other", "shop/1", Surplus::Writes),
             ("it has restarted as a copy", "master_replid=other", "shop/2", Surplus::Nothing),
             ("it has only the mark", "master_replid=other; db0=keys=1", "blog/1", Surplus::Nothing),
-            ("it was never managed", "master_replid=other; db0=keys=1", "none", Surplus::Writes),
-            (
-                "it is another database",
-                "master_replid=other; db7=keys=5",
-                "blog/1",
-                Surplus::OtherDatabase { keys: 7 },
-            ),
+            ("it was never managed", "master_replid=other; db0=keys=1", "none", Surplus::Keys(1)),
+            ("it is another database", "master_replid=other; db7=keys=5", "blog/1", Surplus::Keys(7)),
         ] {
             assert_eq!(surplus(changes, lineage).unwrap(), expected, "{version}: {story}");
         }
         assert!(surplus("db0=many", "shop/1").is_err());
+    }
+}
+
+#[test]
+fn an_empty_server_proves_nothing_about_files_that_it_has_not_loaded() {
+    let (own, primary) =
+        (answer("8", "replica").with("master_replid=other; db0=keys=0"), answer("8", "promoted"));
+    let fields =
+        b"REDIS0010\xfa\x09redis-ver\x067.0.15\xfa\x0aredis-bits\xc0\x40\xfa\x05ctime\xc2\x01\xff\x03\x04";
+    let stream = [b"\xfa\x07repl-id\x28", primary.get("master_replid").as_bytes(), b"\xfe\x00"].concat();
+    for (story, rest, expected) in [
+        ("no keys", &b"\xff"[..], Surplus::Nothing),
+        ("a copy of the primary", &stream, Surplus::Nothing),
+        ("keys", b"\xfe\x00", Surplus::Files),
+        ("damage", b"\xfa\x30cut", Surplus::Files),
+    ] {
+        let snapshot = [fields, rest].concat();
+        assert_eq!(
+            Surplus::of((&own, "none"), Some(&snapshot), (&primary, "shop/2")).unwrap(),
+            expected,
+            "{story}"
+        );
+    }
+    assert_eq!(
+        ["none", "blog/1", "shop/1"].map(|lineage| Surplus::of_unreadable(lineage, "shop/2")),
+        [Surplus::Files, Surplus::Files, Surplus::Writes]
+    );
+}
+
+#[test]
+fn only_an_announced_loss_is_discarded_without_a_person() {
+    let save = |is_announced| Some(Verdict::Save { is_announced });
+    for (surplus, late_author, discards_all, expected) in [
+        (Surplus::Nothing, None, false, Some(Verdict::Replace)),
+        (Surplus::Writes, Some(Author::Canary), false, save(true)),
+        (Surplus::Writes, Some(Author::Client), false, None),
+        (Surplus::Writes, None, false, None),
+        (Surplus::Keys(1), Some(Author::Upkeep), false, None),
+        (Surplus::Files, Some(Author::Upkeep), false, None),
+        (Surplus::Writes, Some(Author::Client), true, save(false)),
+        (Surplus::Keys(1), None, true, save(false)),
+        (Surplus::Files, None, true, save(false)),
+    ] {
+        let verdict = surplus.decide(discards_all, || {
+            let mut late = Late::default();
+            late.note(late_author.ok_or_else(|| anyhow::anyhow!("the search has failed"))?, 0);
+            Ok(late)
+        });
+        let unasked = Some(verdict).filter(|verdict| !matches!(verdict, Verdict::Ask(_)));
+        assert_eq!(unasked, expected, "{surplus:?} {late_author:?}");
     }
 }
 

@@ -6,6 +6,7 @@ use anyhow::{Context, Result};
 use redis::FromRedisValue;
 
 use super::connection::Connection;
+use super::login::Login;
 use super::side::Side;
 use crate::call::Address;
 use crate::client::BlockingClient;
@@ -24,6 +25,15 @@ impl Session {
 
     pub(super) fn remote(side: &Side, address: &Address) -> Result<Session> {
         BlockingClient::open(address, Connection::by_tcp(&side.values, address, side.values.get("user")))
+            .map(Session)
+    }
+
+    pub(super) fn remote_as(
+        side: &Side,
+        address: &Address,
+        Login { user, password }: &Login,
+    ) -> Result<Session> {
+        BlockingClient::open(address, Connection::by_tcp_as(&side.values, address, user, password))
             .map(Session)
     }
 

@@ -15,7 +15,7 @@ use crate::exit::{refusal, refuse};
 use crate::fields::Fields;
 use crate::host::daemon::Daemon;
 use crate::host::unit::{self, Unit};
-use crate::host::{files, program};
+use crate::host::{discard, files, program};
 
 pub(super) const DEFAULTS: [(&str, &str); 1] = [("port", "6379")];
 pub(super) const CONFIGS: [&str; 3] = ["/etc/redis/redis.conf", "/etc/valkey/valkey.conf", "/etc/redis.conf"];
@@ -57,6 +57,20 @@ impl Side {
     /// The file that a directive names.
     pub(super) fn file(&self, directive: &str) -> PathBuf {
         self.data().join(self.directives.get(directive))
+    }
+
+    pub(super) fn is_append_only(&self) -> bool {
+        self.directives.get("appendonly").eq_ignore_ascii_case("yes")
+    }
+
+    /// When the files that the server loads at a start were last written. `None` if it has none.
+    pub(super) fn loaded_files_ms(&self) -> Result<Option<u64>> {
+        let all = match self.is_append_only() {
+            true => [files::list(&self.file("appenddirname"))?, vec![self.file("appendfilename")]].concat(),
+            false => vec![self.file("dbfilename")],
+        };
+        let times = all.iter().filter(|path| path.exists()).map(|path| discard::modified_ms(path));
+        Ok(times.collect::<Result<Vec<_>>>()?.into_iter().max())
     }
 
     pub(super) fn is_guarded(&self) -> bool {
