@@ -3,6 +3,7 @@
 import re
 import signal
 import subprocess
+from contextlib import suppress
 
 from lab import mysql
 from lab.certificates import AUTHORITY, issue
@@ -157,6 +158,96 @@ def discarded_transactions_are_kept(store: Store[MySql]) -> None:
     assert "precious" not in store.east.rows()
     assert ["precious" in file.read_text() for file in ROOT.glob("baton-shop-east-discarded-*")] == [True]
     assert not PAGES.exists(), PAGES.read_text()
+
+
+@group.trial(MySql)
+def late_commits_need_a_person(store: Store[MySql]) -> None:
+    """A job writes through the Unix socket of the closed primary, and leaves a prepared transaction, whose locks would block the clone."""
+    store.manage()
+    store.pause_client()
+    store.world.cut("east")
+    store.client.turn.release()
+    wait_for("the failover", lambda: store.client.side() == "west")
+    store.client.await_writes(50)
+    store.east.sql("INSERT INTO shop.writes VALUES ('late'); XA START 'a', 'b'; INSERT INTO shop.writes VALUES ('open'); XA END 'a', 'b'; XA PREPARE 'a', 'b'")
+    store.world.heal("east")
+    store.swap()
+    store.await_page("that west lacks")
+    assert "late" in store.east.rows()
+    store.cluster.baton("service", "discard", "shop", "east", "--reason", "the saved file will do")
+    store.await_whole()
+    assert ["'late'" in file.read_text() for file in ROOT.glob("baton-shop-east-discarded-*")] == [True]
+
+
+@group.trial(MySql)
+def own_login_stays(store: Store[MySql]) -> None:
+    """It passes through a move, a failover and a clone. The deletion gives it back to a copy that had to do without."""
+    user = "SELECT user FROM performance_schema.replication_connection_configuration"
+    store.east.sql("CREATE USER repl IDENTIFIED BY 'sesame'; GRANT REPLICATION SLAVE ON *.* TO repl")
+    store.west.create()
+    store.west.sql(f"CHANGE REPLICATION SOURCE TO SOURCE_HOST = '{store.east.host}', SOURCE_USER = 'repl', SOURCE_PASSWORD = 'sesame', SOURCE_AUTO_POSITION = 1, SOURCE_SSL = 1; START REPLICA")
+    store.manage(synchronous=True)
+    store.move()
+    assert store.east.sql(user) == "repl"
+    store.lose_primary()
+    store.await_whole()
+    assert store.west.sql(user) == "repl"
+    store.east.sql("REVOKE REPLICATION SLAVE ON *.* FROM repl")
+    store.move()
+    assert store.east.sql(user) == "baton"
+    store.west.sql("GRANT REPLICATION SLAVE ON *.* TO repl")
+    print(store.cluster.baton("service", "delete", "shop"))
+    assert store.east.sql(user) == "repl"
+    assert store.west.sql("SELECT @@rpl_semi_sync_source_timeout, COUNT(*) FROM mysql.servers").split() == ["10000", "0"]
+    store.manage(synchronous=True)
+
+
+@group.trial(MySql)
+def clone_is_held_up(store: Store[MySql]) -> None:
+    """The copy has a row that no log names, and a typing error in its file. Then its clone fails, and must leave nothing behind. Foreign files stay."""
+    store.manage()
+    (store.west.data / "backups").mkdir()
+    foreign = [store.west.data / name for name in ("notes.txt", "backups/monday.sql", "shop/notes.txt")]
+    for file in foreign:
+        file.write_text("keep")
+    settings = store.west.config.read_text()
+    store.west.config.write_text(f"{settings}no_such_setting = 1\n")
+    wait_for("a row in the way", lambda: store.west.sql("SET GLOBAL super_read_only = OFF; SET sql_log_bin = 0; INSERT INTO shop.writes VALUES ('twice'), ('own'); SELECT 1"))
+    store.east.sql("INSERT INTO shop.writes VALUES ('twice')")
+    store.await_problem("no_such_setting")
+    store.west.config.write_text(settings)
+    store.await_page("that east lacks")
+    store.east.sql("SET sql_log_bin = 0; REVOKE BACKUP_ADMIN ON *.* FROM baton")
+    store.cluster.baton("service", "discard", "shop", "west", "--reason", "a mistake")
+    store.await_problem("the clone has failed")
+    (draft := ROOT / f".baton-{store.west.host}-3306.part").touch()
+    wait_for("the earlier settings", lambda: store.west.sql("SELECT @@super_read_only AND COALESCE(@@clone_valid_donor_list, '') = ''") == "1" and not draft.exists())
+    store.east.sql("SET sql_log_bin = 0; GRANT BACKUP_ADMIN ON *.* TO baton")
+    store.await_whole()
+    assert [file.read_text() for file in (*foreign[:2], *store.west.data.glob(".baton.kept-shop-*/notes.txt"))] == ["keep"] * 3
+    assert ["'own'" in file.read_text() for file in ROOT.glob("baton-shop-west-discarded-*")] == [True]
+
+
+@group.trial(MySql)
+def too_many_connections(store: Store[MySql]) -> None:
+    """Only the connection for an administrator is left, and Baton's login could take that."""
+    import pymysql  # type: ignore[import-untyped,unused-ignore]
+
+    store.manage()
+    store.east.sql("SET GLOBAL max_connections = 20")
+    held = []
+
+    def leak() -> bool:
+        with suppress(pymysql.MySQLError):
+            while len(held) < 30:
+                held.append(pymysql.connect(unix_socket=str(store.east.socket), user="app"))
+        return PAGES.exists()
+
+    wait_for("the refusal", lambda: leak() or "Too many connections" in str(store.show()["problems"]))
+    seen: set[str] = set()
+    wait_for("a page", lambda: seen.add(store.show()["health"]) or leak())
+    assert seen == {"degraded"}, seen
+    held.clear()
 
 
 @group.trial(MySql)

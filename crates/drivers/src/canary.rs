@@ -52,7 +52,9 @@ impl Client {
         let user = values.get("client-user");
         let connection = match driver {
             "redis" => Connection::Redis(redis::Connection::by_tcp(values, address, user).await?),
-            "mysql" => Connection::MySql(mysql::Connection::by_tcp(values, address, user).await?),
+            "mysql" => Connection::MySql(
+                mysql::Connection::by_tcp(values, address, user).await?.unless_reserved().await?,
+            ),
             _ => {
                 return Err(RequestError::Refused(format!(
                     "this agent has no driver {driver:?}; upgrade it"

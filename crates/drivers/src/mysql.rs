@@ -12,6 +12,8 @@
 //! | How does the primary change? | `switch`: the verbs `prepare`, `stop` and `promote` |
 //! | How does a copy get the log of a primary that is down? | `export`, `import`, `log_file` |
 //! | How does a side become a copy? | `follow`, and its folder |
+//! | With which login does a copy replicate? | `login` |
+//! | What does a deletion give back, and what remains? | `release` |
 
 mod binlog;
 mod clients;
@@ -26,9 +28,11 @@ mod import;
 mod launcher;
 mod ledger;
 mod log_file;
+mod login;
 mod promotion;
 #[cfg(test)]
 mod recorded;
+mod release;
 mod session;
 mod side;
 mod state;
@@ -56,7 +60,7 @@ pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
         "import" => import::import(side, &Transfer::open(&side.values)?)?,
         "start" => Launcher::find(side)?.start()?,
         "guard" => boot_guard::install(&side.values, Launcher::find(side)?.unit()?)?,
-        "release" => release(side)?,
+        "release" => return release::release(side),
         "follow" => follow::follow(side)?,
         "prepare" => switch::prepare(side)?,
         "stop" => switch::stop(side)?,
@@ -65,15 +69,4 @@ pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
         _ => refuse!("the driver mysql has no command {verb:?}; upgrade this agent"),
     }
     Ok(Outputs::new())
-}
-
-/// Lets the primary take writes after a restart. The copies stay read-only.
-fn release(side: &Side) -> Result<()> {
-    if side.values.is_primary().unwrap_or(false)
-        || side.values.primary().is_err() && session::Session::local(side)?.get("@@read_only")? == "0"
-    {
-        session::Session::local(side)?
-            .run("SET PERSIST_ONLY super_read_only = OFF; SET PERSIST_ONLY read_only = OFF")?;
-    }
-    boot_guard::remove(side.values.service())
 }

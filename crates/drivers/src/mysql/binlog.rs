@@ -128,7 +128,7 @@ impl Scan {
     }
 }
 
-fn changes_no_data(info: &str) -> bool {
+pub(super) fn changes_no_data(info: &str) -> bool {
     let mut statement = info
         .strip_prefix("use `")
         .and_then(|rest| rest.split_once("`; "))

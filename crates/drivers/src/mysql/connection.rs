@@ -99,6 +99,23 @@ impl Connection {
         query.await.map_err(|error| classify(error, Cause::Failed))
     }
 
+    /// MySQL keeps one further connection for an administrator. A canary that has got it must not stand for clients, who get none.
+    pub(crate) async fn unless_reserved(mut self) -> Result<Connection, Failure> {
+        let rows = self
+            .query("SHOW GLOBAL STATUS LIKE 'Threads_connected'; SELECT @@max_connections AS value")
+            .await?;
+        if let [used, limit] = Vec::from_iter(rows.iter().filter_map(|row| row.number("value").ok()))[..]
+            && used > limit
+        {
+            self.close().await;
+            return Err(Failure::new(
+                Cause::Refused,
+                format!("Too many connections (max_connections is {limit})"),
+            ));
+        }
+        Ok(self)
+    }
+
     /// The request of the canary. Its own lock tells a commit that hangs from another client's lock.
     pub(crate) async fn count_write(&mut self, sender: &str) -> Result<u64, Failure> {
         let (lock, sender) = (quote(&format!("baton-canary-{sender}")), quote(sender));

@@ -33,7 +33,7 @@ pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
     let own = read_server(session)?;
     let mut all = of_setup(side, &own)?;
     all.extend(findings::of_server(values, &own));
-    all.extend(findings::of_grants(values, &session.column("SHOW GRANTS")?));
+    all.extend(findings::of_grants(values, &own));
     all.extend(of_host(side, own.settings.get("datadir").as_ref())?);
     if !values.is_primary()? {
         let primary = read_server(&mut Session::remote(side, &values.primary()?)?)?;
@@ -72,7 +72,8 @@ pub(super) fn read_server(session: &mut Session) -> Result<Server> {
         refuse!("the server has version {}, and Baton needs MySQL 8.0.17 or later", settings.get("version"));
     }
     settings.0.append(&mut session.log_status()?.0);
-    Ok(Server::new(settings, session.rows_while(include_str!("examine.sql"), within(LISTING_TIMEOUT))?))
+    let objects = session.rows_while(include_str!("examine.sql"), within(LISTING_TIMEOUT))?;
+    Ok(Server::new(settings, objects, session.column("SHOW GRANTS")?))
 }
 
 fn of_setup(side: &Side, own: &Server) -> Result<Vec<Finding>> {

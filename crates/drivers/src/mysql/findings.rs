@@ -1,5 +1,7 @@
 //! Decides which settings and objects of a server would hurt in a move. `settings.txt` classes all settings that could.
 
+use std::collections::BTreeSet;
+
 use anyhow::Result;
 use baton_plan::finding::Finding;
 use baton_plan::finding::FindingKind::{Incomplete, Risk, Unfit, Volatile};
@@ -32,7 +34,8 @@ const LOGGING: [Rule<'_>; 3] = [
     ("innodb_flush_log_at_trx_commit", "1", "its data and its log can differ after a power cut"),
     ("binlog_error_action", "ABORT_SERVER", "it would go on without its log after an error"),
 ];
-const SEEN_BY_CLIENTS: [&str; 4] = ["sql_mode", "time_zone", "transaction_isolation", "event_scheduler"];
+const SEEN_BY_CLIENTS: [&str; 5] =
+    ["sql_mode", "time_zone", "transaction_isolation", "event_scheduler", "require_secure_transport"];
 const EQUAL_FOR_CLONE: [&str; 5] = [
     "character_set_server",
     "collation_server",
@@ -62,15 +65,37 @@ pub(super) struct Server {
     pub(super) settings: Fields,
     /// The rows of `examine.sql`.
     objects: Vec<Fields>,
+    /// The lines of `SHOW GRANTS` for the login that has read all this.
+    pub(super) grants: Vec<String>,
 }
 
 impl Server {
     /// Gives the settings of an older server their present names too.
-    pub(super) fn new(mut settings: Fields, objects: Vec<Fields>) -> Server {
+    pub(super) fn new(mut settings: Fields, objects: Vec<Fields>, grants: Vec<String>) -> Server {
         for (name, value) in settings.0.clone() {
             settings.0.entry(name.replace("slave", "replica").replace("master", "source")).or_insert(value);
         }
-        Server { settings, objects }
+        Server { settings, objects, grants }
+    }
+
+    fn has_privilege(&self, name: &str) -> bool {
+        let global = self
+            .grants
+            .iter()
+            .filter_map(|line| Some(line.strip_prefix("GRANT ")?.split_once(" ON *.* TO ")?.0));
+        global.flat_map(|list| list.split(',')).any(|granted| granted.trim() == name)
+    }
+
+    /// The catalogue and `mysqldump` silently leave out the tables that a login may not read.
+    fn shows_all_tables(&self) -> bool {
+        self.has_privilege("SELECT")
+            && !self.grants.iter().any(|line| line.starts_with("REVOKE ") && line.contains("SELECT"))
+    }
+
+    /// Each with its user.
+    fn rights(&self) -> BTreeSet<(&str, &str)> {
+        let rows = self.objects.iter().filter(|row| row.get("kind") == "right");
+        rows.map(|row| (row.get("name"), row.get("rule"))).collect()
     }
 
     fn names(&self, kind: &str) -> Vec<String> {
@@ -191,12 +216,8 @@ pub(super) fn of_server(values: &Values, own: &Server) -> Vec<Finding> {
     all.into_iter().flatten().chain(others.into_iter().flatten()).collect()
 }
 
-/// `grants` are the lines of `SHOW GRANTS`.
-pub(super) fn of_grants(values: &Values, grants: &[String]) -> Option<Finding> {
-    let global =
-        grants.iter().filter_map(|line| Some(line.strip_prefix("GRANT ")?.split_once(" ON *.* TO ")?.0));
-    let granted = Vec::from_iter(global.flat_map(|list| list.split(',')).map(str::trim));
-    let missing = PRIVILEGES.into_iter().filter(|name| !granted.contains(name));
+pub(super) fn of_grants(values: &Values, own: &Server) -> Option<Finding> {
+    let missing = PRIVILEGES.into_iter().filter(|name| !own.has_privilege(name));
     about(Risk, "privileges", missing.map(str::to_owned).collect(), |names| {
         format!(
             "the user {} lacks {names}, so a move or a new copy may fail; use GRANT ALL ON *.*",
@@ -207,10 +228,14 @@ pub(super) fn of_grants(values: &Values, grants: &[String]) -> Option<Finding> {
 
 pub(super) fn of_copy(own: &Server, primary: &Server) -> Result<Vec<Finding>> {
     let settings = &own.settings;
-    let filters = std::collections::BTreeSet::from_iter(
-        [own.names("filter"), own.log_filters(), primary.log_filters()].concat(),
-    );
-    let users = own.names("user");
+    let filters =
+        BTreeSet::from_iter([own.names("filter"), own.log_filters(), primary.log_filters()].concat());
+    let lacking = |wanted: &str, present: &str| {
+        let present = BTreeSet::from_iter(own.names(present));
+        BTreeSet::from_iter(primary.names(wanted).into_iter().filter(|name| !present.contains(name)))
+    };
+    let mut users = lacking("user", "user");
+    users.extend(primary.rights().difference(&own.rights()).map(|(user, _)| (*user).to_owned()));
     let others = [
         about(Incomplete, "filters", filters.into_iter().collect(), |names| {
             format!(
@@ -228,16 +253,14 @@ pub(super) fn of_copy(own: &Server, primary: &Server) -> Result<Vec<Finding>> {
                 "a copy that has restarted lacks the rows of the MEMORY tables {names}; convert them to InnoDB"
             )
         }),
-        about(
-            Unfit,
-            "users",
-            primary.names("user").into_iter().filter(|name| !users.contains(name)).collect(),
-            |names| {
-                format!(
-                    "the users {names} can log in only on the primary; create them here with sql_log_bin = 0"
-                )
-            },
-        ),
+        about(Unfit, "users", users.into_iter().collect(), |names| {
+            format!(
+                "the users {names} are missing here, or lack a right that they have on the primary; create them or grant it with sql_log_bin = 0"
+            )
+        }),
+        about(Unfit, "plugins", lacking("needed-plugin", "plugin").into_iter().collect(), |names| {
+            format!("only the primary has the plugins or loadable functions {names}; install them here")
+        }),
         of_differences(
             settings,
             &primary.settings,
@@ -248,9 +271,15 @@ pub(super) fn of_copy(own: &Server, primary: &Server) -> Result<Vec<Finding>> {
     Ok(of_rules(Incomplete, settings, &APPLYING).into_iter().chain(others.into_iter().flatten()).collect())
 }
 
-/// Why MySQL would refuse a clone of the primary, with the remedy.
+/// Why Baton or MySQL would refuse a clone of the primary, with the remedy.
 pub(super) fn clone_obstacle(values: &Values, own: &Server, primary: &Server) -> Result<Option<String>> {
     const MIN_PACKET_BYTES: u64 = 2 << 20;
+    if !own.shows_all_tables() || !primary.shows_all_tables() {
+        return Ok(Some(format!(
+            "the user {} lacks SELECT on some databases, so Baton cannot tell what a clone would delete or leave empty; grant it on *.* on both servers",
+            values.get("user")
+        )));
+    }
     let (own, primary) = (&own.settings, &primary.settings);
     let (version, of_primary) = (own.version("version")?, primary.version("version")?);
     let compared = if version.min(of_primary) < [8, 0, 37] { 3 } else { 2 };

@@ -2,23 +2,25 @@
 //!
 //! | step | file |
 //! |---|---|
-//! | find the transactions that the primary lacks, and save them | `surplus` |
+//! | decide about the transactions that the primary lacks, and save them | `surplus` |
 //! | point the channel at the primary, and wait until it works | `channel` |
-//! | replace the data | `clone` |
+//! | replace the data, and clean up after an attempt that was ended | `clone` |
 
 mod channel;
-mod clone;
+pub(super) mod clone;
 pub(super) mod surplus;
 
 use anyhow::{Result, bail, ensure};
 
 use self::channel::Replication;
+pub(super) use self::clone::clean_up;
 use self::surplus::Surplus;
 use super::clients;
 use super::examine::{require_first_setup, require_setup};
 use super::gtid::Gtids;
 use super::launcher::Launcher;
 use super::ledger::Ledger;
+use super::login::Login;
 use super::session::Session;
 use super::side::Side;
 use super::state::{State, Thread};
@@ -82,8 +84,12 @@ fn rejoin(pair: &mut Pair<'_>) -> Result<()> {
     // A former primary may have logged a `FLUSH` after its last write.
     let unshared = Surplus::of(&own, &ledger, &primary).transactions.of_server(&own.uuid);
     pair.classify(&mut ledger, &unshared)?;
-    let surplus = Surplus::of(&own, &ledger, &primary);
-    let saved = surplus.save(pair, &own)?;
+    let mut surplus = Surplus::of(&own, &ledger, &primary);
+    let logins = Login::candidates(pair.side, &mut pair.own, &mut pair.primary)?;
+    // A clone removes the channel.
+    if Login::recorded(&mut pair.primary)?.is_none() {
+        logins[0].record(pair.side, &mut pair.primary);
+    }
     let cause = if own.promotion.lineage.is_empty() && own.receiver == Thread::Missing {
         "it has none".to_owned()
     } else if !surplus.is_empty() {
@@ -93,16 +99,20 @@ fn rejoin(pair: &mut Pair<'_>) -> Result<()> {
             // The primary has received these since, so they are errant no longer.
             pair.primary.run(&format!("UPDATE baton.lineage SET base = '{}'", primary.executed))?;
         }
-        match channel::connect(pair)? {
+        match channel::connect(pair, &logins)? {
             Replication::Works => return Ok(()),
-            Replication::NeedsClone(text) => format!("its replication fails: {text}"),
+            Replication::NeedsClone { code, text } => {
+                surplus.note_failure(code);
+                format!("its replication fails: {text}")
+            }
         }
     };
+    let saved = surplus.secure(pair, &ledger)?;
     println!("this side gets a new copy, because {cause}");
     clone::clone(pair, saved)?;
-    match channel::connect(pair)? {
+    match channel::connect(pair, &logins)? {
         Replication::Works => Ok(()),
-        Replication::NeedsClone(text) => bail!("the new copy cannot replicate: {text}"),
+        Replication::NeedsClone { text, .. } => bail!("the new copy cannot replicate: {text}"),
     }
 }
 

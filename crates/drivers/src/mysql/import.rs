@@ -125,3 +125,22 @@ pub(super) fn withdraw(data: &Path) -> Result<()> {
         files::unlink(&data.join(IMPORTED))
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_relay_log_is_withdrawn_only_while_it_is_the_imported_file() {
+        let folder = tempfile::tempdir().unwrap();
+        let (data, path) = (folder.path(), folder.path().join("relay.000002"));
+        for (length, expected) in [(8, "empty"), (3, "imported")] {
+            fs::write(&path, "imported").unwrap();
+            let (inode, transactions) = (fs::metadata(&path).unwrap().ino(), Gtids::default());
+            let all = [Imported { path: path.clone(), inode, length, transactions, empty: b"empty".into() }];
+            fs::write(data.join(IMPORTED), serde_json::to_vec(&all).unwrap()).unwrap();
+            withdraw(data).unwrap();
+            assert_eq!(fs::read_to_string(&path).unwrap(), expected);
+        }
+    }
+}

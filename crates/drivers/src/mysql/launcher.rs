@@ -19,7 +19,7 @@ use crate::host::{discard, files, program};
 
 /// It exists while Baton creates a database. The server ignores names that begin with a dot.
 pub(super) const CREATING: &str = ".baton.creating";
-const DISCARDED: &str = ".baton.discarded-";
+pub(super) const DISCARDED: &str = ".baton.discarded-";
 const MAX_ATTEMPTS: usize = 3;
 /// The servers of packages have one of these built in.
 const USUAL_SOCKETS: [&str; 3] = ["/run/mysqld/mysqld.sock", "/var/lib/mysql/mysql.sock", "/tmp/mysql.sock"];
@@ -124,8 +124,10 @@ impl<'a> Launcher<'a> {
             files::list(data)
                 .map(|all| Vec::from_iter(all.into_iter().filter(|path| !files::name(path).starts_with('.'))))
         };
-        if !data.is_dir() || !self.processes().is_empty() || !marker.exists() && !content()?.is_empty() {
+        if !data.is_dir() || !self.processes().is_empty() {
             return Ok(());
+        } else if !is_vacant(&content()?, marker.exists()) {
+            return files::unlink(&marker);
         }
         // A person may have filled the directory meanwhile, so the remains of an attempt are never deleted.
         let set_aside = || {
@@ -155,11 +157,33 @@ impl<'a> Launcher<'a> {
         .with_context(|| format!("cannot create a database in {}; {}", data.display(), self.complaint()))
     }
 
+    /// A clone ends with a restart. `variables` are those of the running server.
+    pub(super) fn require_valid_options(&self, variables: &Fields) -> Result<()> {
+        self.require_own_files()?;
+        let Err(error) = program::read(self.server()?.arg("--validate-config")) else { return Ok(()) };
+        // The check loads no plugin and no component, so it does not know their options.
+        let text = error.to_string().replace('-', "_");
+        ensure!(
+            variables.0.keys().any(|name| text.contains(&format!("unknown variable '{name}="))),
+            "the server would not start with its configuration; correct that: {error:#}"
+        );
+        Ok(())
+    }
+
     fn server(&self) -> Result<Command> {
         let mut server = mysqld(self.side, self.side.values.get("config"))?;
         server.arg(format!("--user={}", owner::account().0)).stdout(Stdio::null());
         Ok(server)
     }
+}
+
+/// Whether a data directory is empty, or has only what an unfinished creation leaves. A restored backup has further databases.
+fn is_vacant(content: &[PathBuf], is_marked: bool) -> bool {
+    let is_database = |path: &PathBuf| {
+        let name = files::name(path);
+        path.is_dir() && !name.starts_with('#') && !["mysql", "sys", "performance_schema"].contains(&name)
+    };
+    content.is_empty() || is_marked && !content.iter().any(is_database)
 }
 
 /// Whether these options start the server of this side.
@@ -214,5 +238,23 @@ impl Daemon for Launcher<'_> {
         let since_start =
             log.lines().rev().take_while(|line| !STARTING.iter().any(|code| line.contains(code)));
         since_start.filter_map(|line| Some(line.split_once("[ERROR] ")?.1)).last()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_marker_of_a_creation_does_not_cover_a_restored_backup() {
+        let folder = tempfile::tempdir().unwrap();
+        let vacancy_with = |name: &str| {
+            std::fs::create_dir(folder.path().join(name)).unwrap();
+            [true, false].map(|is_marked| is_vacant(&files::list(folder.path()).unwrap(), is_marked))
+        };
+        assert_eq!(
+            ["#innodb_redo", "mysql", "shop"].map(vacancy_with),
+            [[true, false], [true, false], [false, false]]
+        );
     }
 }

@@ -7,7 +7,9 @@ use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 
+use super::binlog::changes_no_data;
 use super::gtid::Gtids;
+use crate::late::Author;
 
 pub(super) const MAGIC: &[u8] = b"\xfebin";
 const HEADER_BYTES: usize = 19;
@@ -15,8 +17,13 @@ const CHECKSUM_BYTES: usize = 4;
 const TYPE_AT: usize = 4;
 const LENGTH_AT: usize = 9;
 /// Types of events.
+const QUERY: u8 = 2;
 const STOP: u8 = 3;
 const ROTATE: u8 = 4;
+const XID: u8 = 16;
+const TABLE_MAP: u8 = 19;
+const ROWS_QUERY: u8 = 29;
+const DELETE_ROWS: u8 = 32;
 const GTID: u8 = 33;
 const TAGGED_GTID: u8 = 42;
 
@@ -34,6 +41,7 @@ pub(super) struct Transaction {
     /// `UUID` or `UUID:TAG`.
     pub(super) source: String,
     pub(super) number: u64,
+    pub(super) committed_ms: u64,
     /// Its place in the file.
     pub(super) bytes: Range<u64>,
 }
@@ -92,12 +100,19 @@ impl LogFile {
         Ok(self.read(length - HEADER_BYTES as u64)?.map(|rest| [header, rest].concat()))
     }
 
+    fn has_checksums(&self) -> bool {
+        self.format[self.format.len() - CHECKSUM_BYTES - 1] != 0
+    }
+
+    pub(super) fn created_ms(&self) -> u64 {
+        Bytes(&self.format).fixed(4).unwrap_or(0) * 1000
+    }
+
     fn checked_event(&mut self) -> Result<Option<Vec<u8>>> {
         let Some(event) = self.event()? else { return Ok(None) };
-        let has_checksum = self.format[self.format.len() - CHECKSUM_BYTES - 1] != 0;
         let (content, sum) = event.split_at(event.len() - CHECKSUM_BYTES);
         ensure!(
-            !has_checksum || crc32fast::hash(content).to_le_bytes() == sum,
+            !self.has_checksums() || crc32fast::hash(content).to_le_bytes() == sum,
             "the event before {} is damaged",
             self.offset
         );
@@ -115,14 +130,19 @@ impl LogFile {
             TAGGED_GTID => body.tagged_gtid(),
             _ => None,
         };
-        let (source, number, length) = parsed
+        let (source, number, committed_us, length) = parsed
             .filter(|(.., length)| *length > event.len() as u64)
             .with_context(|| format!("no transaction begins at {start}"))?;
         if length > self.length - start {
             return Ok(None);
         }
         self.seek(start + length)?;
-        Ok(Some(Transaction { source, number, bytes: start..start + length }))
+        Ok(Some(Transaction {
+            source,
+            number,
+            committed_ms: committed_us / 1000,
+            bytes: start..start + length,
+        }))
     }
 
     /// Checks and visits the events of the transaction that was found last.
@@ -136,6 +156,28 @@ impl LogFile {
             visit(&self.checked_event()?.context("a transaction is incomplete")?)?;
         }
         Ok(())
+    }
+
+    /// Who has made the transaction that was found last. An event that Baton does not know counts as that of a client.
+    pub(super) fn author(&mut self, transaction: &Transaction) -> Result<Author> {
+        let (mut author, trailer) = (Author::Upkeep, if self.has_checksums() { CHECKSUM_BYTES } else { 0 });
+        self.visit(transaction, |event| {
+            let mut body = Bytes(event.get(HEADER_BYTES..event.len() - trailer).unwrap_or_default());
+            let own = match event[TYPE_AT] {
+                // The rows of a table follow its map.
+                GTID | TAGGED_GTID | XID | ROWS_QUERY..=DELETE_ROWS => Author::Upkeep,
+                QUERY if body.statement().is_some_and(changes_no_data) => Author::Upkeep,
+                TABLE_MAP => match body.table() {
+                    Some((b"baton", b"canary")) => Author::Canary,
+                    Some((b"baton", b"lineage" | b"harmless")) => Author::Upkeep,
+                    _ => Author::Client,
+                },
+                _ => Author::Client,
+            };
+            author = author.max(own);
+            Ok(())
+        })?;
+        Ok(author)
     }
 }
 
@@ -164,10 +206,28 @@ impl<'a> Bytes<'a> {
         str::from_utf8(self.part(length as usize)?).ok()
     }
 
-    /// The source, the number and the length of a transaction.
-    fn gtid(&mut self) -> Option<(String, u64, u64)> {
+    fn statement(&mut self) -> Option<&'a str> {
+        let (_times, database, _error, status) =
+            (self.part(8)?, self.fixed(1)?, self.part(2)?, self.fixed(2)?);
+        self.part((status + database + 1) as usize)?;
+        str::from_utf8(self.0).ok()
+    }
+
+    /// The database and the name of a table.
+    fn table(&mut self) -> Option<(&'a [u8], &'a [u8])> {
+        self.part(8)?;
+        let mut name = || {
+            let length = self.fixed(1)? as usize;
+            Some(&self.part(length + 1)?[..length])
+        };
+        name().zip(name())
+    }
+
+    /// The source, the number, the time of the commit in microseconds, and the length of a transaction.
+    fn gtid(&mut self) -> Option<(String, u64, u64, u64)> {
         let (_flags, uuid, number, _clock) = (self.part(1)?, self.part(16)?, self.fixed(8)?, self.part(17)?);
-        let has_original_time = self.fixed(7)? >> 55 == 1;
+        let time = self.fixed(7)?;
+        let has_original_time = time >> 55 == 1;
         self.part(if has_original_time { 7 } else { 0 })?;
         let length = match self.fixed(1)? {
             252 => self.fixed(2)?,
@@ -175,19 +235,20 @@ impl<'a> Bytes<'a> {
             254 => self.fixed(8)?,
             small => small,
         };
-        Some((source(uuid, "")?, number, length))
+        Some((source(uuid, "")?, number, time % (1 << 55), length))
     }
 
     /// The same in the newer form, in which each field follows its own number.
-    fn tagged_gtid(&mut self) -> Option<(String, u64, u64)> {
+    fn tagged_gtid(&mut self) -> Option<(String, u64, u64, u64)> {
         let (_version, _size, _last_needed) = (self.variable()?, self.variable()?, self.variable()?);
-        let (mut uuid, mut number, mut tag) = (Vec::new(), 0, "");
+        let (mut uuid, mut number, mut tag, mut time) = (Vec::new(), 0, "", u64::MAX);
         loop {
             match self.variable()? {
                 1 => uuid = (0..16).map(|_| self.variable()?.try_into().ok()).collect::<Option<_>>()?,
                 2 => number = self.variable()? >> 1,
                 3 => tag = self.tag()?,
-                8 => return Some((source(&uuid, tag)?, number, self.variable()?)),
+                6 => time = self.variable()?,
+                8 => return Some((source(&uuid, tag)?, number, time, self.variable()?)),
                 _ => _ = self.variable()?,
             }
         }

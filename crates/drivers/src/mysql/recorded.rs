@@ -2,10 +2,12 @@
 
 use super::binlog::Scan;
 use super::findings::{self, Server};
-use super::follow::surplus::Surplus;
+use super::follow::clone::rollback_of;
+use super::follow::surplus::{Evidence, Surplus, Verdict, find_late};
 use super::gtid::tests::{set, spell};
 use super::launcher::parse_options;
 use super::ledger::Ledger;
+use super::log_file::LogFile;
 use super::promotion::Promotion;
 use super::side::DEFAULTS;
 use super::state::State;
@@ -13,6 +15,7 @@ use super::synchronous::{Commits, SemiSync};
 use crate::call::Values;
 use crate::fields::Fields;
 use crate::findings::summary;
+use crate::late::{Author, Late};
 
 const VERSIONS: [u32; 2] = [8, 9];
 
@@ -45,7 +48,8 @@ fn server(version: u32, changes: &str) -> Server {
     let settings =
         Fields::default().with(&text(version, "settings.tsv").replace('\t', "=").replace('\n', "; "));
     let changes = if version == 8 { &changes.replace("replica", "slave") } else { changes };
-    Server::new(settings.with(changes), vec![Fields::default().with(changes)])
+    let grants = text(version, "grants.txt").lines().map(str::to_owned).collect();
+    Server::new(settings.with(changes), vec![Fields::default().with(changes)], grants)
 }
 
 #[test]
@@ -118,6 +122,88 @@ fn a_side_keeps_its_data_only_if_the_primary_has_all_of_it() {
 }
 
 #[test]
+fn a_clone_replaces_only_what_is_saved_or_provably_nothing() {
+    let tables = || Evidence { changed_ms: Some(5000), ..Evidence::default() };
+    let some = || Some(String::new());
+    for (story, transactions, is_announced, evidence, expected) in [
+        ("it is only behind", "", false, tables(), "replace"),
+        ("it has no tables", "W:1", false, Evidence::default(), "replace"),
+        (
+            "its login sees no tables",
+            "W:1",
+            true,
+            Evidence { obstacle: some(), ..Evidence::default() },
+            "refuse",
+        ),
+        ("a failover has announced the loss", "W:1", true, tables(), "save"),
+        ("it has late commits", "W:1", true, Evidence { late: some(), ..tables() }, "ask"),
+        ("nobody has announced the loss", "W:1", false, tables(), "ask"),
+        ("a person agrees", "W:1", false, Evidence { discards_all: true, late: some(), ..tables() }, "save"),
+        ("an attempt has saved it", "W:1", false, Evidence { saved_ms: Some(6000), ..tables() }, "replace"),
+        ("it was restored after that", "W:1", false, Evidence { saved_ms: Some(4000), ..tables() }, "ask"),
+    ] {
+        let word = match (Surplus { transactions: set(transactions), is_unknown: false, is_announced })
+            .decide(evidence)
+        {
+            Verdict::Replace => "replace",
+            Verdict::Save => "save",
+            Verdict::Ask(_) => "ask",
+            Verdict::Refuse(_) => "refuse",
+        };
+        assert_eq!(word, expected, "{story}");
+    }
+}
+
+#[test]
+fn a_row_that_is_in_the_way_of_the_applier_needs_a_person() {
+    for (code, asks) in [(1062, true), (1032, false), (13114, false)] {
+        let mut surplus = Surplus { transactions: set(""), is_unknown: false, is_announced: true };
+        surplus.note_failure(code);
+        let verdict = surplus.decide(Evidence { changed_ms: Some(0), ..Evidence::default() });
+        assert_eq!(matches!(verdict, Verdict::Ask(_)), asks, "{code}");
+    }
+}
+
+#[test]
+fn a_login_that_cannot_see_all_tables_gets_no_clone() {
+    let changes: [fn(&mut Vec<String>); 2] = [
+        |grants| grants[0] = grants[0].replace("SELECT, ", ""),
+        |grants| grants.push("REVOKE SELECT ON `shop`.* FROM `baton`@`%`".to_owned()),
+    ];
+    for change in changes {
+        let (wide, mut narrow) = (server(9, ""), server(9, ""));
+        change(&mut narrow.grants);
+        let is_refused =
+            |(own, primary)| findings::clone_obstacle(&Values::of_west(&[]), own, primary).unwrap().is_some();
+        assert_eq!([(&wide, &wide), (&narrow, &wide), (&wide, &narrow)].map(is_refused), [false, true, true]);
+    }
+}
+
+#[test]
+fn late_commits_are_found_in_the_binary_log_and_a_missing_part_is_an_error() {
+    use Author::{Canary, Client, Upkeep};
+    let log = [format!("{}/src/mysql/recorded/9/binlog", env!("CARGO_MANIFEST_DIR")).into()];
+    let asks = |after_ms| Late::objection(&find_late(&log, after_ms)).is_some();
+    let (mut file, mut authors, mut times) =
+        (LogFile::open(&log[0]).unwrap().unwrap(), Vec::new(), Vec::new());
+    while let Some(transaction) = file.next_transaction().unwrap() {
+        authors.push(file.author(&transaction).unwrap());
+        times.push(transaction.committed_ms);
+    }
+    assert_eq!(authors, [Canary, Client, Client, Client, Upkeep, Upkeep]);
+    assert!(times.is_sorted() && times[5] < file.created_ms() + 60_000);
+    assert_eq!([times[0], times[2], times[3]].map(asks), [true, true, false]);
+    assert!(find_late(&log, file.created_ms() - 1).is_err());
+}
+
+#[test]
+fn a_prepared_transaction_is_rolled_back_by_its_whole_id() {
+    let rollback = |data| rollback_of(&Fields::default().with("formatid=7; gtrid_length=2").with(data)).ok();
+    assert_eq!(rollback("data=0x612763").unwrap(), "XA ROLLBACK X'6127', X'63', 7");
+    assert_eq!([rollback("data=0x61"), rollback("data=a'b'c")], [None, None]);
+}
+
+#[test]
 fn a_writer_that_has_gone_back_stays_suspect_until_it_has_another_lineage() {
     let mut ledger = Ledger::default();
     let answers = [(1, "E:1-9"), (1, "E:1"), (1, "E:1-20"), (2, "E:1-3")].map(|(promotion, executed)| {
@@ -141,6 +227,10 @@ fn each_harmful_setting_is_a_finding_of_its_kind() {
             ("kind=uncloned-table; name=shop.old", "", "unfit engines:shop.old"),
             ("offline_mode=ON", "", "unfit offline_mode"),
             ("", "kind=user; name=app@%", "unfit users:app@%"),
+            ("", "kind=right; name=app@%; rule=INSERT", "unfit users:app@%"),
+            ("kind=right; name=app@%; rule=INSERT", "", ""),
+            ("", "kind=needed-plugin; name=ROCKSDB", "unfit plugins:ROCKSDB"),
+            ("kind=plugin; name=ROCKSDB", "kind=needed-plugin; name=ROCKSDB", ""),
             ("", "binlog_ignore_db=billing", "incomplete filters:binlog_ignore_db"),
             ("binlog_do_db=app,baton", "", "incomplete filters:binlog_do_db"),
             ("kind=filter-of-baton; name=do_db", "", "unfit baton-database:do_db"),
@@ -163,10 +253,9 @@ fn each_harmful_setting_is_a_finding_of_its_kind() {
             assert_eq!(summary(&all.concat()), expected, "{version}");
         }
         let missing = |name| {
-            findings::of_grants(
-                values,
-                &Vec::from_iter(text(version, "grants.txt").lines().map(|line| line.replace(name, ""))),
-            )
+            let mut own = server(version, "");
+            own.grants.iter_mut().for_each(|line| *line = line.replace(name, ""));
+            findings::of_grants(values, &own)
         };
         assert_eq!(
             (missing("FILE"), missing("CLONE_ADMIN").unwrap().objects),

@@ -4,6 +4,7 @@ use anyhow::{Result, ensure};
 
 use super::clients;
 use super::examine::require_first_setup;
+use super::follow::clean_up;
 use super::import::count_imported;
 use super::launcher::{CREATING, Launcher};
 use super::ledger::Ledger;
@@ -46,6 +47,7 @@ fn of_running(side: &Side) -> Result<Outputs> {
     );
     // A database that runs is whole, whoever has put it there.
     _ = files::unlink(&state.data.join(CREATING));
+    _ = clean_up(side, session, &state.data);
     if !state.is_guarded && !side.values.has(baton_plan::managed::IS_RELEASED) {
         // A server that restarts takes no writes until Baton has seen its data. A full disk must not hide its role.
         _ = session.run("SET PERSIST_ONLY super_read_only = ON");

@@ -7,6 +7,7 @@ use anyhow::{Context, Result, bail, ensure};
 use super::import::count_imported;
 use super::launcher::Launcher;
 use super::ledger::Ledger;
+use super::login::Login;
 use super::promotion::enable_events;
 use super::session::Session;
 use super::side::Side;
@@ -138,6 +139,9 @@ pub(super) fn promote(side: &Side) -> Result<()> {
         session.control("STOP REPLICA IO_THREAD")?;
         apply_relay_log(side, session)?;
         session.stop_replica()?;
+        if let Ok(Some(login)) = Login::of_channel(session) {
+            login.record(side, session);
+        }
         session.control("RESET REPLICA ALL")?;
     }
     session.run("SET PERSIST_ONLY super_read_only = ON; SET GLOBAL read_only = ON")?;

@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 
+use super::connection::quote;
+use super::launcher::read_options;
 use super::session::Session;
 use super::side::Side;
 use crate::call::{Outputs, Values};
@@ -112,4 +114,42 @@ pub(super) fn synchronize(side: &Side) -> Result<()> {
         holds_within(Duration::from_secs(3), || Ok(SemiSync::read(session)?.receivers()? > 0))?;
     ensure!(has_receiver, "no replica confirms transactions; read its error log");
     session.run("SET GLOBAL rpl_semi_sync_source_enabled = ON")
+}
+
+/// Gives the settings of `synchronize` the values that a restart would give them, and returns what remains.
+pub(super) fn give_back(side: &Side, session: &mut Session) -> Result<Vec<String>> {
+    const PERSISTED: &str =
+        "SELECT variable_name, variable_value AS value FROM performance_schema.persisted_variables";
+    if !side.values.has("synchronous") {
+        return Ok(Vec::new());
+    }
+    let plugins = SemiSync::read(session)?;
+    let (persisted, options) =
+        (session.show(PERSISTED)?, read_options(side, side.values.get("config")).unwrap_or_default());
+    let at_start = |name: &str| {
+        let name = format!("rpl_semi_sync_source_{name}");
+        let values = [persisted.get(&name), options.get(&name), options.get(&format!("loose_{name}"))];
+        values.into_iter().find(|value| !value.is_empty())
+    };
+    for (name, _) in
+        WAITING.into_iter().filter(|(name, value)| plugins.get(&format!("source_{name}")) == *value)
+    {
+        let value = match at_start(name) {
+            None => "DEFAULT".to_owned(),
+            Some(number) if number.parse::<u64>().is_ok() => number.to_owned(),
+            Some(word) => quote(word),
+        };
+        session.run(&format!("SET GLOBAL rpl_semi_sync_source_{name} = {value}"))?;
+    }
+    let plugins = SemiSync::read(session)?;
+    let remains = [
+        (plugins.get("source_enabled") == "ON").then(|| {
+            format!(
+                "until the server restarts, `rpl_semi_sync_source_enabled` stays ON, and a commit waits up to {} ms for one replica",
+                plugins.get("source_timeout")
+            )
+        }),
+        (plugins.get("replica_enabled") == "ON").then(|| "`rpl_semi_sync_replica_enabled = ON` stays persisted".to_owned()),
+    ];
+    Ok(remains.into_iter().flatten().collect())
 }

@@ -2,11 +2,12 @@
 
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, bail, ensure};
+use anyhow::{Context, Result, bail, ensure};
 
 use super::Pair;
 use crate::mysql::connection::quote;
 use crate::mysql::examine::is_disk_full;
+use crate::mysql::login::Login;
 use crate::mysql::state::{State, Thread};
 use crate::mysql::{clients, ledger, synchronous};
 use crate::progress::Progress;
@@ -21,8 +22,16 @@ const CONNECT_PATIENCE: Duration = Duration::from_secs(10);
 pub(super) enum Replication {
     Works,
     /// The copy cannot go on from its data.
-    NeedsClone(String),
+    NeedsClone {
+        code: u64,
+        text: String,
+    },
 }
+
+/// The primary does not send its log. Another login may help.
+#[derive(Debug, thiserror::Error)]
+#[error("the copy cannot receive: {0}")]
+struct Rejected(String);
 
 /// Restarts a channel that already leads to the primary. That keeps the relay log, and disturbs no backup. `false` if it is not enough.
 pub(super) fn resume(pair: &mut Pair<'_>, own: &State) -> Result<bool> {
@@ -45,8 +54,19 @@ fn prepare(Pair { side, own, primary, .. }: &mut Pair<'_>) -> Result<()> {
     if side.values.has("synchronous") { synchronous::confirm(own, primary) } else { Ok(()) }
 }
 
-/// Sets the channel up anew.
-pub(super) fn connect(pair: &mut Pair<'_>) -> Result<Replication> {
+/// Sets the channel up anew, with the first of these logins that works.
+pub(super) fn connect(pair: &mut Pair<'_>, logins: &[Login]) -> Result<Replication> {
+    let (login, others) = logins.split_first().context("there is no login for replication")?;
+    match connect_as(pair, login) {
+        Err(error) if error.is::<Rejected>() && !others.is_empty() => {
+            println!("the user {} does not work for replication: {error}", login.user);
+            connect(pair, others)
+        }
+        result => result,
+    }
+}
+
+fn connect_as(pair: &mut Pair<'_>, login: &Login) -> Result<Replication> {
     prepare(pair)?;
     let Pair { side, own, primary, .. } = pair;
     let (address, ca) = (side.values.primary()?, side.values.get("tls"));
@@ -55,8 +75,8 @@ pub(super) fn connect(pair: &mut Pair<'_>) -> Result<Replication> {
     let mut options = vec![
         ("SOURCE_HOST", quote(&address.host)),
         ("SOURCE_PORT", address.port.to_string()),
-        ("SOURCE_USER", quote(side.values.get("user"))),
-        ("SOURCE_PASSWORD", quote(side.password())),
+        ("SOURCE_USER", quote(&login.user)),
+        ("SOURCE_PASSWORD", quote(&login.password)),
         // Newer servers would give up after ten seconds.
         ("SOURCE_RETRY_COUNT", "86400".to_owned()),
         ("SOURCE_SSL", u8::from(has_tls).to_string()),
@@ -102,11 +122,11 @@ fn await_replication(Pair { own, primary, .. }: &mut Pair<'_>) -> Result<Replica
             {
                 bail!("the copy has no room: {text}")
             }
-            (_, Thread::Failed { text, .. }) => return Ok(Replication::NeedsClone(text)),
+            (_, Thread::Failed { code, text, .. }) => return Ok(Replication::NeedsClone { code, text }),
             (Thread::Failed { code, text, .. }, _) if LOG_IS_GONE.contains(&code) => {
-                return Ok(Replication::NeedsClone(text));
+                return Ok(Replication::NeedsClone { code, text });
             }
-            (Thread::Failed { text, .. }, _) => bail!("the copy cannot receive: {text}"),
+            (Thread::Failed { text, .. }, _) => bail!(Rejected(text)),
             (Thread::Running, _) if gets_on && state.promotion.lineage == wanted => {
                 return Ok(Replication::Works);
             }
