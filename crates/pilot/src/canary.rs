@@ -37,6 +37,11 @@ impl<'a> Results<'a> {
         self.all.iter().any(|result| result.failure.is_none())
     }
 
+    /// Whether the server refuses a sender, and serves none.
+    pub(crate) fn is_refused(&self) -> bool {
+        !self.has_success() && self.failures().any(|(_, failure)| failure.is_refusal)
+    }
+
     /// The results for some of the sides.
     pub(crate) fn on(&self, is_kept: impl Fn(&str) -> bool) -> Results<'a> {
         Results { all: self.all.iter().copied().filter(|result| is_kept(&result.side)).collect(), ..*self }

@@ -80,8 +80,13 @@ pub fn client_news(
             let cause = "its canary failed while the coordinators could record nothing".to_owned();
             return Some(ClientNews::Began { last_wall_ms: Some(gap.from.wall_ms), cause });
         } else if health == Health::Down {
-            let successes = samples.iter().filter_map(|sample| last_success_wall_ms(&sample.trace));
-            let last_wall_ms = successes.max().or_else(|| recorded_failure_wall_ms(clients, now));
+            let success_ms = samples.iter().filter_map(|sample| last_success_wall_ms(&sample.trace)).max();
+            let last_wall_ms = match success_ms {
+                Some(ms) if !clients.was_measured(ms, now.wall_ms) => {
+                    success_ms.max(last_refusal_wall_ms(&judged, samples, now))
+                }
+                _ => success_ms.or_else(|| recorded_failure_wall_ms(clients, now)),
+            };
             return Some(ClientNews::Began { last_wall_ms, cause: judged.cause() });
         }
     }
@@ -118,7 +123,13 @@ pub fn client_news(
         if samples.iter().all(has_seen_the_end) {
             let receipts =
                 samples.iter().filter_map(|sample| receipt(sample, outage.began_wall_ms, repaired_ms));
-            return Some(ClientNews::Ended(receipts.collect()));
+            let without_refusals = |receipt: Receipt| {
+                if clients.was_measured(receipt.last.wall_ms, outage.began_wall_ms) {
+                    return receipt;
+                }
+                Receipt { last: now.earlier_by(now.wall_ms.abs_diff(outage.began_wall_ms)), ..receipt }
+            };
+            return Some(ClientNews::Ended(receipts.map(without_refusals).collect()));
         }
     }
     match judged {
@@ -163,6 +174,20 @@ fn last_success_wall_ms(trace: &Trace) -> Option<i64> {
     let is_present =
         |gap: &Gap| gap.until.is_none_or(|until| gap.ms >= MIN_UNSEEN_GAP_MS && is_recent(until));
     Some(trace.gaps().into_iter().find(is_present)?.from.wall_ms)
+}
+
+/// When the server last refused a sender. Only one whose requests have failed otherwise since can tell, so the last `status` stands in.
+fn last_refusal_wall_ms(judged: &Judged<'_>, samples: &[Sample], now: Stamp) -> Option<i64> {
+    let failures =
+        samples.iter().flat_map(|sample| &sample.results).filter_map(|result| result.failure.as_ref());
+    let since_ms = failures.filter(|failure| !failure.is_refusal).map(|failure| failure.since_ms).max();
+    match (since_ms, judged) {
+        (Some(ms), _) => Some(now.earlier_by(now.time_ms.saturating_sub(ms)).wall_ms),
+        (None, Judged::Managed(facts) | Judged::ActiveActive(facts)) => {
+            Some(facts.service.record.served?.wall_ms)
+        }
+        (None, Judged::Handwritten(_)) => None,
+    }
 }
 
 /// Since when all senders have failed, by the log. A new leader has no report yet.

@@ -56,6 +56,16 @@ pub(crate) fn find<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
 
 fn of_servers<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
     let mut all = Vec::from_iter(outage(facts, why));
+    let mut of_canary = Vec::new();
+    if facts.condition.serves() != Some(false) {
+        let writer = facts.side(facts.writer);
+        // A server without a free connection refuses `status` now and then, which is no return.
+        let back_ms = if facts.canary.is_refused() { writer.restarted_ms } else { writer.since_ms };
+        of_canary = facts.canary.concerns(back_ms.max(writer.changed_ms), facts.now_ms);
+    }
+    if facts.canary.is_refused() {
+        all.append(&mut of_canary);
+    }
     all.extend(of_sides(facts, facts.others(), own_commits));
     all.extend(restart::concern_of(facts));
     all.extend(of_sides(facts, facts.regions(), verbs::failing_verb));
@@ -64,13 +74,12 @@ fn of_servers<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
         all.extend(poolers::concerns(facts));
         all.extend(examination::concerns(facts));
         all.extend(of_sides(facts, facts.others(), risks::no_successor));
+        all.extend(of_sides(facts, facts.others(), risks::crashing_copy));
+        all.extend(of_sides(facts, facts.others(), risks::slow_successor));
         all.extend(risks::while_serving(facts));
     }
     all.extend(risks::warnings(facts));
-    if facts.condition.serves() != Some(false) {
-        let writer = facts.side(facts.writer);
-        all.extend(facts.canary.concerns(writer.since_ms.max(writer.changed_ms), facts.now_ms));
-    }
+    all.extend(of_canary);
     all.extend(facts.canary.unannounced_loss(facts.now_ms));
     all.extend(facts.canary.absence(facts.state));
     all

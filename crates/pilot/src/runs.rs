@@ -82,6 +82,17 @@ impl<'a> Facts<'a> {
         self.streak(job, region).first().is_some_and(|last| last.failure.is_some())
     }
 
+    /// Whether Baton has brought a copy up twice in a row. That is forgotten like any repetition.
+    pub(crate) fn has_just_crashed_twice(&self, region: &str) -> bool {
+        [Job::Start, Job::Follow].into_iter().any(|job| {
+            let mut repairs = self.streak(job, region);
+            repairs
+                .retain(|one| one.failure.is_none() && !one.task.is_for_restart && one.task.from != region);
+            // A copy also follows anew without having stopped, as after a restart of its primary.
+            repairs.len() >= 2 && self.side(region).restarted_ms >= repairs[0].task.began_ms
+        })
+    }
+
     fn ended(&self) -> &'a VecDeque<EndedTask> {
         &self.service.record.ended
     }

@@ -33,6 +33,8 @@ pub(crate) struct Server {
     /// Its commits wait for a receiver that is no side, and `status` takes that for a copy.
     pub(crate) has_foreign_receiver: bool,
     pub(crate) hangs: bool,
+    /// The age of the writes that it says it has not applied.
+    pub(crate) unapplied_s: u32,
     /// It cannot start.
     pub(crate) is_broken: bool,
     /// Its log has lost its last commit, which only `export` notices.

@@ -485,3 +485,100 @@ fn planned_moves_in_a_row_delay_no_copy() {
         assert_eq!(world.whole(), Some(side));
     }
 }
+
+fn problems(world: &World) -> String {
+    Vec::from_iter(world.decisions[0].problems.iter().map(|problem| problem.what.as_str())).join("\n")
+}
+
+#[test]
+fn old_unapplied_writes_are_a_problem_if_they_last_and_no_other_copy_is_quicker() {
+    for (setting, unapplied_s, seen_ms, is_problem) in [
+        (Setting::Database, 3600, 4000, false),
+        (Setting::Database, 5, 20_000, false),
+        (Setting::Database, 40, 20_000, true),
+        (Setting::Three, 40, 20_000, false),
+    ] {
+        let mut world = World::new(setting, &ROWS);
+        world.hosts[1].server.unapplied_s = unapplied_s;
+        world.wait(seen_ms);
+        assert_eq!(problems(&world).contains("a failover would wait"), is_problem, "{}", problems(&world));
+        world.hosts[1].server.unapplied_s = 0;
+        world.wait(3000);
+        assert_eq!(problems(&world), "");
+    }
+}
+
+#[test]
+fn a_copy_that_has_just_crashed_twice_does_not_count_at_once() {
+    for setting in [Setting::Database, Setting::Guarded] {
+        let mut world = World::new(setting, &ROWS);
+        for is_problem in [false, true] {
+            assert!(world.strike(Fault::Crash(1)));
+            world.wait(20_000);
+            assert_eq!(problems(&world).contains("stopped twice"), is_problem, "{}", problems(&world));
+        }
+        world.wait(40_000);
+        assert_eq!(problems(&world), "");
+    }
+}
+
+#[test]
+fn a_success_after_failures_is_not_said_to_be_in_vain() {
+    let mut world = World::new(Setting::Guarded, &ROWS);
+    world.hosts[1].server.stop();
+    world.hosts[1].server.is_broken = true;
+    world.wait(90_000);
+    assert!(problems(&world).contains("has failed in west"), "{}", problems(&world));
+    world.hosts[1].server.is_broken = false;
+    for _ in 0..80 {
+        world.tick();
+        assert!(!problems(&world).contains("does not last"), "{}", problems(&world));
+    }
+    assert_eq!(problems(&world), "");
+}
+
+#[test]
+fn a_canary_that_is_refused_everywhere_comes_before_a_missing_copy() {
+    let mut world = World::new(Setting::WithCanary, &ROWS);
+    assert!(world.strike(Fault::PowerOff(1)));
+    world.wait(10_000);
+    assert!(world.strike(Fault::ChangePassword));
+    world.wait(10_000);
+    let all = problems(&world);
+    assert!(all.starts_with("the canary of shop") && all.contains("cannot fail over"), "{all}");
+}
+
+#[test]
+fn an_outage_does_not_include_the_refusals_before_it() {
+    for fault in [Fault::PowerOff(0), Fault::Crash(0), Fault::Block(0)] {
+        let mut world = World::new(Setting::WithCanary, &ROWS);
+        assert!(world.strike(Fault::ChangePassword));
+        world.wait(36_000);
+        let fault_ms = world.now().wall_ms;
+        assert!(world.strike(fault));
+        world.refuses_canary = false;
+        world.wait(60_000);
+        let outage = world.state.service("shop").unwrap().1.clients().outages.back().unwrap();
+        assert!(
+            outage.ended.is_some() && outage.began_wall_ms.abs_diff(fault_ms) <= 3000,
+            "{fault:?}: {outage:?}"
+        );
+    }
+}
+
+#[test]
+fn a_receipt_does_not_include_the_refusals_before_its_outage() {
+    let mut world = World::new(Setting::Database, &ROWS);
+    world.record_clients(ClientNews::Measured(false));
+    world.wait(36_000);
+    let began = world.now();
+    world.record_clients(ClientNews::Began { last_wall_ms: Some(began.wall_ms), cause: "a crash".into() });
+    world.record_clients(ClientNews::Measured(true));
+    world.wait(4000);
+    let success =
+        |ago_ms| Span { first_ago_ms: ago_ms, last_ago_ms: ago_ms, sent_ago_ms: ago_ms, ..Span::default() };
+    let trace = Trace { at: world.now(), spans: [41_000, 0].map(success).into(), ..Trace::default() };
+    let samples = [Sample { trace, ..Sample::default() }];
+    let news = baton_pilot::client_news(&world.state, "shop", (&samples, true), 0, world.now());
+    assert!(matches!(&news, Some(ClientNews::Ended(receipts)) if receipts[0].last == began), "{news:?}");
+}

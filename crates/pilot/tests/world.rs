@@ -466,6 +466,9 @@ impl World {
             let awaited = server.awaits.iter().map(|copy| REGIONS[*copy]).filter(|_| self.hosts.len() > 2);
             outputs.insert("awaits".into(), Vec::from_iter(awaited).join(","));
         }
+        if server.unapplied_s > 0 {
+            outputs.insert("unapplied".into(), server.unapplied_s.to_string());
+        }
         if self.setting == Setting::FixedPosition {
             outputs.insert("position".into(), "7".into());
         }

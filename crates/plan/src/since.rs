@@ -370,4 +370,6 @@ changes! {
     STORED_DRIVERS = 8 => stores_drivers;
     /// A finding about a way around the keeper is a gap in the fence. A move waits until `status` shows that such a side takes no writes.
     FOUND_GAPS = 8 => finds_gaps;
+    /// The record of a side says since when it has had writes that it has not applied.
+    UNAPPLIED_WRITES = 8 => times_unapplied_writes;
 }

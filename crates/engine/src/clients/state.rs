@@ -104,7 +104,7 @@ pub struct Outage {
 pub struct Receipt {
     /// The region.
     pub sender: String,
-    /// Its last success before the outage.
+    /// Its last success before the outage, or the end of the refusals that followed that.
     pub last: Stamp,
     /// Its first success after the outage, unless it still failed when others succeeded.
     pub first: Option<Stamp>,
@@ -236,6 +236,11 @@ impl Clients {
     /// Whether the present time counts for its availability.
     pub fn is_measured(&self) -> bool {
         self.unmeasured.since_ms.is_none()
+    }
+
+    /// Whether all time between two wall times counts for its availability.
+    pub fn was_measured(&self, from_ms: i64, until_ms: i64) -> bool {
+        self.unmeasured.length_ms(from_ms, until_ms) == 0
     }
 
     /// The time of [`Clients::downtime`] that has no outage, and in which Baton could not tell whether the service served.

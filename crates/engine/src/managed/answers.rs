@@ -65,6 +65,8 @@ impl SideState {
         } else if self.idle.is_none() || !was_heard || has_shrunk || status.position > newest {
             self.idle = Some(now);
         }
+        self.unapplied_since_ms = (status.unapplied_s > 0 && rules.times_unapplied_writes())
+            .then(|| self.unapplied_since_ms.unwrap_or(now.time_ms));
         if let Some(traffic) = &status.traffic {
             self.share.note(traffic);
         }

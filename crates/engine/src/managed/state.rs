@@ -50,7 +50,7 @@ pub struct ManagedState {
     /// When it was first found down, unless it has served since.
     pub down_since: Option<Stamp>,
     /// When `status` was last asked, and showed a writer that served.
-    pub(crate) served: Option<Stamp>,
+    pub served: Option<Stamp>,
     /// It needs a person.
     pub is_asking: bool,
     /// Until when it last needed a person. The largest number while the question of a page is open.
@@ -170,6 +170,9 @@ pub struct SideState {
     /// Its data at the last promotion, until it is a copy again.
     #[serde(with = "since_7")]
     pub(super) fallback: Option<Fallback>,
+    /// Since when all of its answers have shown writes that it has not applied.
+    #[serde(with = "since_8")]
+    pub unapplied_since_ms: Option<u64>,
 }
 
 /// The results of `examine` on one side.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use baton_engine::managed::{Commits, Next};
 use baton_engine::services::Obstacle;
+use baton_plan::duration;
 
 use super::show;
 use crate::concern::{Concern, concern};
@@ -11,6 +12,10 @@ use crate::facts::{Facts, MINUTE_MS};
 
 /// A position that has never risen is doubted after this time.
 const MAX_STILL_MS: u64 = 5 * MINUTE_MS;
+/// Unapplied writes are old from this age on.
+const MAX_UNAPPLIED_MS: u64 = 30_000;
+/// PostgreSQL dates them by the last commit that it has applied, so a new write looks old for a moment after a quiet time.
+const MIN_UNAPPLIED_SEEN_MS: u64 = 10_000;
 
 pub(super) fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Concern> {
     let (service, name) = (&facts.service, facts.service.name);
@@ -44,6 +49,37 @@ pub(super) fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Concern> {
         None => return None,
     };
     Some(concern(false, format!("{name} cannot fail over to {region}: {why}"), next))
+}
+
+/// The age of the oldest write that a copy has received and not applied, if that is too high.
+fn backlog_ms(facts: &Facts<'_>, region: &str) -> Option<u64> {
+    let side = facts.side(region);
+    let age_ms = u64::from(facts.service.last_status(region)?.unapplied_s) * 1000;
+    let is_lasting = side.answered_ms >= side.unapplied_since_ms? + MIN_UNAPPLIED_SEEN_MS;
+    (is_lasting && age_ms >= MAX_UNAPPLIED_MS).then_some(age_ms)
+}
+
+pub(super) fn slow_successor(facts: &Facts<'_>, region: &str) -> Option<Concern> {
+    let is_candidate = |region: &&str| facts.service.may_take_over(region) && facts.service.follows(region);
+    let age_ms = backlog_ms(facts, region).filter(|_| is_candidate(&region))?;
+    facts.others().filter(is_candidate).all(|other| backlog_ms(facts, other).is_some()).then(|| {
+        let text = format!(
+            "{region} has not applied writes of {} that it received {} ago, and a failover would wait for them. Look for a long statement or a lock there",
+            facts.service.name,
+            duration::describe(age_ms)
+        );
+        concern(false, text, show(facts))
+    })
+}
+
+pub(super) fn crashing_copy(facts: &Facts<'_>, region: &str) -> Option<Concern> {
+    (facts.service.follows(region) && facts.has_just_crashed_twice(region)).then(|| {
+        let text = format!(
+            "the server of {} in {region} has just stopped twice, so it may not last as the primary. Read its log",
+            facts.service.name
+        );
+        concern(false, text, show(facts))
+    })
 }
 
 pub(super) fn false_claim(facts: &Facts<'_>) -> Option<Concern> {

@@ -23,9 +23,10 @@ pub(crate) fn keeps_failing(facts: &Facts<'_>, job: Job, region: &str) -> bool {
 pub(crate) fn last_failure(facts: &Facts<'_>, job: Job, region: &str) -> Option<String> {
     let streak = facts.streak(job, region);
     let EndedTask { run, failure, .. } = streak.first()?;
+    let successes = streak.iter().filter(|one| one.failure.is_none()).count();
     match failure {
         Some(why) => Some(format!("{run} has failed in {region}: {why}")),
-        None => (streak.len() >= MAX_REPETITIONS).then(|| {
+        None => (streak.len() >= MAX_REPETITIONS && successes > 2).then(|| {
             format!("{run} has succeeded in {region}, like the runs before it, but its effect does not last")
         }),
     }
