@@ -244,9 +244,8 @@ def too_many_connections(store: Store[MySql]) -> None:
         return PAGES.exists()
 
     wait_for("the refusal", lambda: leak() or "Too many connections" in str(store.show()["problems"]))
-    seen: set[str] = set()
-    wait_for("a page", lambda: seen.add(store.show()["health"]) or leak())
-    assert seen == {"degraded"}, seen
+    wait_for("a page", lambda: leak() or store.show()["health"] != "degraded")
+    assert PAGES.exists(), store.show()
     held.clear()
 
 
