@@ -8,7 +8,6 @@ use crate::lineage;
 
 /// Redis keeps times in whole seconds.
 const MARGIN_MS: u64 = 2000;
-const WAKING_MS: u64 = 2000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Author {
@@ -22,31 +21,17 @@ pub(crate) enum Author {
 #[derive(Debug, Default)]
 pub(crate) struct Late {
     has_client: bool,
-    has_canary: bool,
-    /// The times of the first and the last one.
-    span_ms: Option<(u64, u64)>,
 }
 
 impl Late {
-    pub(crate) fn note(&mut self, author: Author, at_ms: u64) {
-        if author != Author::Upkeep {
-            let (first_ms, last_ms) = self.span_ms.unwrap_or((at_ms, at_ms));
-            self.span_ms = Some((first_ms.min(at_ms), last_ms.max(at_ms)));
-            self.has_client |= author == Author::Client;
-            self.has_canary |= author == Author::Canary;
-        }
-    }
-
-    /// A frozen server that wakes up commits the requests that had reached it before the fence, and can answer none of them.
-    /// The canary uses TCP, so a late write of it marks that moment.
-    fn is_from_waking(&self) -> bool {
-        self.has_canary && self.span_ms.is_some_and(|(first_ms, last_ms)| last_ms - first_ms <= WAKING_MS)
+    pub(crate) fn note(&mut self, author: Author) {
+        self.has_client |= author == Author::Client;
     }
 
     /// Why a person must decide about the commits that a search has found, or could not find.
     pub(crate) fn objection(found: &Result<Late>) -> Option<String> {
         match found {
-            Ok(late) if !late.has_client || late.is_from_waking() => None,
+            Ok(late) if !late.has_client => None,
             Ok(_) => Some("clients have used this server after the promotion".to_owned()),
             Err(error) => Some(format!("this server may have commits from after the promotion: {error:#}")),
         }
@@ -74,17 +59,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_late_commit_of_a_client_needs_a_person_unless_the_server_has_just_woken_up() {
-        for (commits, asks) in [
-            (&[(Upkeep, 0), (Canary, 9000)][..], false),
-            (&[(Client, 0)], true),
-            (&[(Upkeep, 0), (Client, 0)], true),
-            (&[(Client, 300), (Canary, 0), (Upkeep, 9000)], false),
-            (&[(Canary, 0), (Client, 300), (Client, 9000)], true),
-        ] {
+    fn a_late_commit_of_a_client_needs_a_person() {
+        for (authors, asks) in [([Upkeep, Canary], false), ([Client, Upkeep], true), ([Client, Canary], true)]
+        {
             let mut late = Late::default();
-            commits.iter().for_each(|(author, at_ms)| late.note(*author, *at_ms));
-            assert_eq!(Late::objection(&Ok(late)).is_some(), asks, "{commits:?}");
+            authors.into_iter().for_each(|author| late.note(author));
+            assert_eq!(Late::objection(&Ok(late)).is_some(), asks, "{authors:?}");
         }
         assert!(Late::objection(&Err(anyhow::anyhow!("its log is encrypted"))).is_some());
     }

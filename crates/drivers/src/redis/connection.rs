@@ -80,17 +80,7 @@ impl Connection {
 
     /// The request of the canary.
     pub(crate) async fn count_write(&mut self, sender: &str) -> Result<u64, Failure> {
-        let key = format!("baton:canary:{sender}");
-        let count = self.ask(&["INCR", &key]).await?;
-        // All keys with the same number below this one share one idle time, and `follow` needs that of the canary.
-        Ok(if count == 1 {
-            self.ask(&["INCRBY", &key, "10000"]).await.or_else(|failure| match failure.cause {
-                Cause::Refused => Ok(count),
-                _ => Err(failure),
-            })?
-        } else {
-            count
-        })
+        self.ask(&["INCR", &format!("baton:canary:{sender}")]).await
     }
 }
 

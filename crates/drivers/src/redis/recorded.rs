@@ -167,7 +167,7 @@ fn only_an_announced_loss_is_discarded_without_a_person() {
     ] {
         let verdict = surplus.decide(discards_all, || {
             let mut late = Late::default();
-            late.note(late_author.ok_or_else(|| anyhow::anyhow!("the search has failed"))?, 0);
+            late.note(late_author.ok_or_else(|| anyhow::anyhow!("the search has failed"))?);
             Ok(late)
         });
         let unasked = Some(verdict).filter(|verdict| !matches!(verdict, Verdict::Ask(_)));

@@ -133,9 +133,8 @@ pub(super) fn find_late_keys(session: &mut Session, after_ms: u64) -> Result<Lat
     for database in info.0.keys().filter_map(|name| name.strip_prefix("db")?.parse::<u32>().ok()) {
         let mut cursor = "0".to_owned();
         loop {
-            let now_ms = late::now_ms();
-            let seconds = (now_ms.saturating_sub(after_ms) / 1000).to_string();
-            let (next, of_clients, of_canary): (String, Vec<u64>, Vec<u64>) = session.ask(&[
+            let seconds = (late::now_ms().saturating_sub(after_ms) / 1000).to_string();
+            let (next, is_found): (String, bool) = session.ask(&[
                 "EVAL",
                 include_str!("idle.lua"),
                 "0",
@@ -143,8 +142,9 @@ pub(super) fn find_late_keys(session: &mut Session, after_ms: u64) -> Result<Lat
                 &cursor,
                 &seconds,
             ])?;
-            for (author, times) in [(Author::Client, of_clients), (Author::Canary, of_canary)] {
-                times.into_iter().for_each(|idle_s| late.note(author, now_ms - idle_s * 1000));
+            if is_found {
+                late.note(Author::Client);
+                return Ok(late);
             }
             (cursor, steps) = (next, steps + 1);
             progress.report(steps, READING);

@@ -257,7 +257,7 @@ pub(in crate::mysql) fn find_late(log: &[PathBuf], after_ms: u64) -> Result<Late
         let Some(mut file) = LogFile::open(path)? else { continue };
         while let Some(transaction) = file.next_transaction()? {
             if transaction.committed_ms > after_ms {
-                late.note(file.author(&transaction)?, transaction.committed_ms);
+                late.note(file.author(&transaction)?);
             }
         }
         if file.created_ms() <= after_ms {
