@@ -173,7 +173,7 @@ pub(in crate::mysql) fn clean_up(side: &Side, session: &mut Session, data: &Path
         return Ok(());
     }
     // A `follow` holds the lock, and the server goes on with a clone without its client.
-    let _lock = rescue::lock_for_import(data)?;
+    let _lock = rescue::try_lock(data)?;
     if !session.column(CLONES)?.is_empty() {
         return Ok(());
     }
