@@ -1,6 +1,6 @@
 //! The verb `examine`. It collects facts, and changes nothing.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Result;
@@ -17,6 +17,7 @@ use crate::failure::{Cause, has_cause};
 use crate::findings::{of_unit, of_versions, require_accepted, when};
 use crate::host::daemon::Daemon;
 use crate::host::{boot_guard, files, owner, unit};
+use crate::relays;
 use crate::runtime::within;
 
 const MIN_VERSION: [u16; 3] = [8, 0, 17];
@@ -34,6 +35,7 @@ pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
     let mut all = of_setup(side, &own)?;
     all.extend(findings::of_server(values, &own));
     all.extend(findings::of_grants(values, &own));
+    all.extend(relays::find(values, &sockets(&own)));
     all.extend(of_host(side, own.settings.get("datadir").as_ref())?);
     if !values.is_primary()? {
         let primary = read_server(&mut Session::remote(side, &values.primary()?)?)?;
@@ -50,6 +52,12 @@ pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
         all.push(Finding::new(Risk, "replication", &format!("it could not follow after a move: {error:#}")));
     }
     Ok(all)
+}
+
+fn sockets(own: &Server) -> Vec<PathBuf> {
+    let paths = ["socket", "mysqlx_socket"].map(|name| own.settings.get(name));
+    let data = Path::new(own.settings.get("datadir"));
+    paths.into_iter().filter(|path| !path.is_empty()).map(|path| data.join(path)).collect()
 }
 
 /// Refuses a server that Baton would harm by taking it over.

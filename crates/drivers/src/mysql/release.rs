@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Result;
+use baton_plan::managed::REMAINS;
 
 use super::follow::{clean_up, clone, surplus};
 use super::login::Login;
@@ -26,7 +27,7 @@ pub(super) fn release(side: &Side) -> Result<Outputs> {
     };
     boot_guard::remove(side.values.service())?;
     remains.extend(discard::describe(&surplus::saved_files(side).unwrap_or_default()));
-    Ok(vec![("remains", remains.join("\n"))])
+    Ok(vec![(REMAINS, remains.join("\n"))])
 }
 
 fn release_running(side: &Side, session: &mut Session) -> Result<Vec<String>> {

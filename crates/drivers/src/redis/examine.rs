@@ -11,6 +11,7 @@ use crate::failure::{Cause, has_cause, has_code};
 use crate::findings::{about, of_rival, of_unit, require_accepted, when};
 use crate::host::daemon::Daemon;
 use crate::host::{boot_guard, files, owner};
+use crate::relays;
 
 /// A transaction checks these without running them.
 const QUEUED_COMMANDS: [&[&str]; 6] = [
@@ -35,6 +36,7 @@ pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
     all.extend(findings::of_server(&side.values, &own));
     all.extend(findings::of_disk(&own, files::free_bytes(side.data())?, snapshot_bytes));
     all.extend(rival(session)?);
+    all.extend(relays::find(&side.values, std::slice::from_ref(&side.socket)));
     let unit = side.unit()?;
     all.extend(boot_guard::optional_finding(&side.values, unit.as_ref())?);
     all.extend(match unit {

@@ -3,6 +3,7 @@
 use std::fs;
 
 use anyhow::{Context, Result};
+use baton_plan::managed::REMAINS;
 
 use super::config::GUARD;
 use super::login::Login;
@@ -58,7 +59,7 @@ pub(super) fn release(side: &Side) -> Result<Outputs> {
     let mut saved = files::list(side.data())?;
     saved.retain(|path| files::name(path).starts_with(DISCARDED));
     remains.extend(discard::describe(&saved));
-    Ok(vec![("remains", remains.join("\n"))])
+    Ok(vec![(REMAINS, remains.join("\n"))])
 }
 
 /// Returns what remains changed.
