@@ -84,7 +84,8 @@ pub(super) fn is_inner(path: &Path, is_link: bool) -> bool {
         || is_one_of(INNER, name)
         || INNER_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
         || INNER_ENDINGS.iter().any(|ending| name.ends_with(ending))
-        || [name, parent].iter().any(|name| name.starts_with(TEMPORARY_PREFIX))
+        || name.starts_with(TEMPORARY_PREFIX)
+        || parent.starts_with(TEMPORARY_PREFIX) && parent.ends_with("fileset")
 }
 
 /// Such as `16384`, `16384_fsm.1` or `t3_16384`.
@@ -93,7 +94,9 @@ fn is_relation(name: &str) -> bool {
     let file = ["_fsm", "_vm", "_init"].iter().find_map(|fork| file.strip_suffix(fork)).unwrap_or(file);
     let (backend, number) =
         file.strip_prefix('t').and_then(|rest| rest.split_once('_')).unwrap_or(("0", file));
-    [segment, backend, number].into_iter().all(is_number)
+    [segment, backend, number]
+        .into_iter()
+        .all(|part| is_number(part) && (part == "0" || !part.starts_with('0')))
 }
 
 #[cfg(test)]
@@ -123,10 +126,11 @@ mod tests {
                 assert_eq!(place.has(name), is_one_of(&own, name), "{name}");
             }
         }
-        let own = "base/5 base/5/1259_vm base/5/16384.12 base/5/t3_16390_fsm global/pg_control pg_xact/00A0 base/pgsql_tmp/x";
+        let own = "base/5 base/5/1259_vm base/5/16384.12 base/5/t3_16390_fsm global/pg_control pg_xact/00A0 \
+            pg_xact/0001 base/pgsql_tmp/pgsql_tmp7.0 base/pgsql_tmp/pgsql_tmp7.0.fileset/i1of8.p0.0";
         for path in own
             .split(' ')
-            .chain("base/dump.sql base/5/16384.bak global/pg_control.old base/5/core".split(' '))
+            .chain("base/dump.sql base/5/16384.bak global/pg_control.old base/5/core base/pgsql_tmp/dump.sql base/5/2024.01".split(' '))
         {
             assert_eq!(is_inner(path.as_ref(), false), is_one_of(own, path), "{path}");
         }

@@ -80,6 +80,7 @@ fn save(side: &Side, kind: impl AsRef<Path>, mut paths: Vec<PathBuf>) -> Result<
         return Ok(());
     }
     let (all, folder) = (place_beside(side, "baton-log"), directory(side).join(&kind));
+    let is_log = !kind.as_ref().starts_with(FOREIGN);
     let (mut progress, mut count) = (Progress::begin(SAVING, Some(paths.len() as u64)), 0);
     make_own_directory(&all)?;
     [&directory(side), &folder].into_iter().try_for_each(|path| files::make_directory(path))?;
@@ -103,12 +104,23 @@ fn save(side: &Side, kind: impl AsRef<Path>, mut paths: Vec<PathBuf>) -> Result<
         folder.display()
     );
     for (count, path) in (count + 1..).zip(&paths) {
-        files::copy(path, &files::within(&folder, path))
-            .context("cannot save what the rebuild would replace")?;
+        let copy = if is_log { files::within(&folder, path) } else { free_place(&folder, path) };
+        files::copy(path, &copy).context("cannot save what the rebuild would replace")?;
         progress.report(count, SAVING);
     }
     println!("saved {}", folder.display());
     files::sync(&folder)
+}
+
+/// No saved file replaces another one of the same name.
+fn free_place(folder: &Path, original: &Path) -> PathBuf {
+    let (first, mut number) = (files::within(folder, original), 1);
+    let mut place = first.clone();
+    while place.symlink_metadata().is_ok() && !files::have_same_bytes(&place, original) {
+        number += 1;
+        place = first.with_added_extension(number.to_string());
+    }
+    place
 }
 
 /// A directory with saved log that the archive lacks.
@@ -183,8 +195,13 @@ pub(super) fn entries(side: &Side, entries: Vec<PathBuf>) -> Result<()> {
 /// Saves all that the server has not created in an entry at the top of a place, or the whole entry.
 pub(super) fn foreign_files(side: &Side, place: Place, entry: &Path) -> Result<()> {
     const SEARCHING: &str = "looking for files that the server has not created";
+    let kind = match place {
+        Place::Data => PathBuf::from(FOREIGN),
+        Place::Log => Path::new(FOREIGN).join(LOG),
+        Place::Tablespace { oid, .. } => Path::new(FOREIGN).join(format!("tablespace-{oid}")),
+    };
     if entry.is_symlink() || !place.has(files::name(entry)) {
-        return entries(side, vec![entry.to_owned()]);
+        return save(side, kind, vec![entry.to_owned()]);
     } else if !entry.is_dir() {
         return Ok(());
     }
@@ -204,7 +221,7 @@ pub(super) fn foreign_files(side: &Side, place: Place, entry: &Path) -> Result<(
         count += 1;
         progress.report(count, SEARCHING);
     }
-    found.into_iter().try_for_each(|(folder, paths)| save(side, Path::new(FOREIGN).join(folder), paths))
+    found.into_iter().try_for_each(|(folder, paths)| save(side, kind.join(folder), paths))
 }
 
 #[cfg(test)]
@@ -229,6 +246,24 @@ mod tests {
             Vec::from_iter(own.iter().map(|path| files::name(path))).join(" "),
             "bin client east.key log pg_hba.conf pg_replslot postgresql.conf roles tls"
         );
+    }
+
+    #[test]
+    fn no_saved_file_replaces_another() {
+        let scratch = Scratch::with("space/PG_15_1/dump.sql");
+        for (oid, text) in [(7, "a"), (8, "b"), (8, "c"), (8, "c")] {
+            fs::write(scratch.path("space/PG_15_1/dump.sql"), text).unwrap();
+            foreign_files(
+                &scratch.side,
+                Place::Tablespace { oid, major: 15 },
+                &scratch.path("space/PG_15_1"),
+            )
+            .unwrap();
+        }
+        let saved = ["7/PG_15_1/dump.sql", "8/PG_15_1/dump.sql", "8/PG_15_1/dump.sql.2"]
+            .map(|name| format!("data.baton-log/directories/tablespace-{name}"));
+        assert_eq!(scratch.files(), format!("{} space/PG_15_1/dump.sql", saved.join(" ")));
+        assert_eq!(saved.map(|name| scratch.text(&name)), ["a", "b", "c"]);
     }
 
     #[test]
