@@ -6,8 +6,8 @@ use anyhow::Result;
 
 use crate::lineage;
 
-/// Redis keeps times in whole seconds.
-const MARGIN_MS: u64 = 2000;
+/// Redis keeps the times of keys in whole seconds, and PostgreSQL tells the time of its promotion no more exactly.
+pub(crate) const MARGIN_MS: u64 = 1000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Author {

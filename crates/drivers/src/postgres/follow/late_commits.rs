@@ -8,6 +8,7 @@ use anyhow::{Context, Result, ensure};
 use super::primary::Primary;
 use super::rejoin::Proof;
 use crate::exit::own_commits;
+use crate::late;
 use crate::postgres::history::History;
 use crate::postgres::session::{Session, literal};
 use crate::postgres::side::Side;
@@ -15,8 +16,7 @@ use crate::postgres::stored::Stored;
 use crate::postgres::wal::Commit;
 use crate::progress::Progress;
 
-/// The time of a file is in whole seconds.
-const MARGIN_MS: i64 = 2500;
+const MARGIN_MS: i64 = late::MARGIN_MS.cast_signed();
 /// The files of `pg_statistic` and `pg_statistic_ext_data`, and of their long values. An automatic ANALYZE writes rows nowhere else.
 const STATISTICS: [u32; 4] = [2619, 2840, 3429, 3430];
 
