@@ -39,6 +39,8 @@ enum Reach {
     OnlyThisServer,
     /// It uses the socket, and may serve more.
     Socket,
+    /// A proxy has used the socket, and has not read its changed files since.
+    Earlier,
     /// A pooler does not use the socket, and serves other servers.
     Elsewhere,
     /// The agent cannot read the settings of a pooler.
@@ -84,7 +86,10 @@ fn programs(values: &Values, sockets: &[PathBuf], clients: &[u32]) -> Result<BTr
             }
             _ => (has_session || is_proxy && names_socket(process, sockets)).then_some(Reach::Socket),
         };
-        let Some(reach) = reach else { continue };
+        let earlier = values.list("relay-ports");
+        if reach.is_none() && (name == PGBOUNCER || !is_proxy || earlier.is_empty()) {
+            continue;
+        }
         let listeners: &Vec<(u32, SocketAddr)> = match &mut listeners {
             Some(known) => known,
             unknown => unknown.insert(sockets::tcp_listeners()?),
@@ -95,6 +100,13 @@ fn programs(values: &Values, sockets: &[PathBuf], clients: &[u32]) -> Result<BTr
         let addresses =
             listeners.iter().filter(|(inode, address)| own.contains(inode) && takes_clients(address));
         let ports = BTreeSet::from_iter(addresses.map(|(_, address)| address.port()));
+        // An edit alone does not end a finding, because the proxy goes on with the settings that it has read.
+        let was_relay = ports.iter().any(|port| earlier.contains(&port.to_string().as_str()));
+        let Some(reach) =
+            reach.or_else(|| (was_relay && has_changed_files(process)).then_some(Reach::Earlier))
+        else {
+            continue;
+        };
         let is_hidden = own.is_empty() || !process.shares_network();
         all.extend((!ports.is_empty() || is_hidden).then_some(Program { name, ports, reach }));
     }
@@ -124,17 +136,24 @@ fn is_socket(process: Process, path: &Path, sockets: &[PathBuf]) -> bool {
 
 /// Whether an argument of a process names one of the sockets, or a file that an argument names does.
 fn names_socket(process: Process, sockets: &[PathBuf]) -> bool {
-    let arguments = Vec::from_iter(process.arguments().into_iter().skip(1));
-    let texts = arguments
-        .iter()
-        .filter_map(|argument| process.read_settings(argument.as_ref()))
-        .chain(arguments.clone());
-    texts.into_iter().any(|text| {
+    let texts = process.named_files().into_iter().filter_map(|file| process.read_settings(&file));
+    texts.chain(process.arguments().into_iter().skip(1)).any(|text| {
         let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
         let mut words =
             lines.flat_map(|line| line.split(|sign: char| sign.is_whitespace() || "\"',:;=@".contains(sign)));
-        words.any(|word| word.starts_with('/') && is_socket(process, word.as_ref(), sockets))
+        let is_path =
+            |word: &str| word.contains('/') || sockets.iter().any(|socket| files::name(socket) == word);
+        words.any(|word| is_path(word) && is_socket(process, word.as_ref(), sockets))
     })
+}
+
+/// Whether one of the files of a program has changed since its last process began.
+fn has_changed_files(process: Process) -> bool {
+    let (name, named) = (process.name(), process.named_files());
+    let is_same = |other: &Process| other.name() == name && other.named_files() == named;
+    let started = Process::all().filter(is_same).filter_map(Process::started).max();
+    let changed = |file: &PathBuf| process.find_settings(file)?.metadata().ok()?.modified().ok();
+    named.iter().filter_map(changed).max() > started
 }
 
 /// `None` if a PgBouncer has nothing to do with the fence of this server.
@@ -191,6 +210,13 @@ fn judge(values: &Values, Program { name, ports, reach }: &Program) -> Option<Fi
             ),
             open,
         ),
+        (Reach::Earlier, Some(port), _) => (
+            RELAY,
+            format!(
+                "{name} on the port {port} has not been restarted since its files changed, so it may still use the Unix socket; restart it, or reload HAProxy"
+            ),
+            open,
+        ),
         (Reach::Socket, Some(port), _) => (
             RELAY,
             format!(
@@ -222,7 +248,8 @@ mod tests {
     use std::net::TcpListener;
     use std::os::fd::OwnedFd;
     use std::os::unix::net::{UnixListener, UnixStream};
-    use std::process::Command;
+    use std::process::{Command, Stdio};
+    use std::time::{Duration, SystemTime};
 
     use super::*;
     use crate::findings::summary;
@@ -250,6 +277,39 @@ mod tests {
                 "{program:?} {values:?}"
             );
         }
+    }
+
+    #[test]
+    fn an_idle_proxy_is_a_relay_until_it_has_read_other_settings() {
+        let folder = tempfile::tempdir().unwrap();
+        let (sockets, program) = ([folder.path().join("db.sock")], folder.path().join("haproxy"));
+        let (_server, file) = (UnixListener::bind(&sockets[0]).unwrap(), folder.path().join("a.cfg"));
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let port = listener.local_addr().unwrap().port().to_string();
+        fs::write(&file, "server db unix@db.sock").unwrap();
+        std::os::unix::fs::symlink("/bin/sh", &program).unwrap();
+        let mut command = Command::new(program);
+        command.args(["-c", "read line", "-f", "."]).current_dir(&folder).stdin(Stdio::piped());
+        let mut child = command.stdout(OwnedFd::from(listener)).spawn().unwrap();
+        drop(command);
+        let process = Process(child.id().cast_signed());
+        crate::runtime::wait_until(|| Ok(process.title().ends_with("-f ."))).unwrap();
+        let look = |earlier: &str| {
+            summary(&find(&Values::of_west(&[("protected-ports", ""), ("relay-ports", earlier)]), &sockets))
+        };
+        let edit = |time: SystemTime| {
+            fs::write(&file, "server db 127.0.0.1:5432").unwrap();
+            fs::File::open(&file).unwrap().set_modified(time).unwrap();
+        };
+        let (relay, started, minute) =
+            (format!("risk relay:{port}"), process.started().unwrap(), Duration::from_secs(60));
+        assert_eq!(look(""), relay);
+        edit(started + minute);
+        assert_eq!([look(&port), look("")], [relay, String::new()]);
+        edit(started - minute);
+        assert_eq!(look(&port), "");
+        drop(child.stdin.take());
+        child.wait().unwrap();
     }
 
     #[test]

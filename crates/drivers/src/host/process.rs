@@ -2,10 +2,14 @@
 
 use std::fs::{self, File};
 use std::io::Read;
+use std::os::fd::AsRawFd;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
 
 use rustix::fs::{Mode, OFlags, ResolveFlags, openat2};
+use rustix::param::clock_ticks_per_second;
 use rustix::process::{Pid, Signal, kill_process};
+use rustix::time::{ClockId, clock_gettime};
 
 use super::files;
 use super::owner::as_agent;
@@ -13,6 +17,10 @@ use super::owner::as_agent;
 /// It may end at any time, and then has no properties.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Process(pub(crate) i32);
+
+fn path_of(open: &File) -> PathBuf {
+    format!("/proc/self/fd/{}", open.as_raw_fd()).into()
+}
 
 impl Process {
     pub(crate) fn all() -> impl Iterator<Item = Process> {
@@ -112,21 +120,59 @@ impl Process {
 
     /// Opens a path as the process sees it, which differs in a container.
     pub(crate) fn open(self, path: &Path, flags: OFlags) -> Option<File> {
-        let (root, path) = (File::open(self.path("root")).ok()?, self.directory()?.join(path));
+        let (root, directory) = (self.path("root"), self.directory()?);
+        // The kernel shows the directory of a process in a chroot from outside.
+        let inside =
+            fs::read_link(&root).ok().and_then(|root| Some(directory.strip_prefix(root).ok()?.to_owned()));
+        let (root, path) = (File::open(root).ok()?, inside.unwrap_or(directory).join(path));
         let flags = flags | OFlags::CLOEXEC;
         openat2(root, path, flags, Mode::empty(), ResolveFlags::IN_ROOT).ok().map(File::from)
     }
 
-    /// The text of one of its files with settings.
+    /// Finds a file with its settings. It may have read that before it went into a chroot.
+    pub(crate) fn find_settings(self, path: &Path) -> Option<File> {
+        let outside =
+            || Some(rustix::fs::open(path, OFlags::PATH | OFlags::CLOEXEC, Mode::empty()).ok()?.into());
+        self.open(path, OFlags::PATH).or_else(|| path.is_absolute().then(outside)?)
+    }
+
+    /// The text of such a file.
     pub(crate) fn read_settings(self, path: &Path) -> Option<String> {
         const MAX_BYTES: u64 = 4 << 20;
-        self.open(path, OFlags::PATH)?
-            .metadata()
-            .ok()
-            .filter(|found| found.is_file() && found.len() <= MAX_BYTES)?;
+        let file = self.find_settings(path)?;
+        file.metadata().ok().filter(|found| found.is_file() && found.len() <= MAX_BYTES)?;
         let mut bytes = Vec::new();
-        self.open(path, OFlags::RDONLY | OFlags::NONBLOCK)?.take(MAX_BYTES).read_to_end(&mut bytes).ok()?;
+        File::open(path_of(&file)).ok()?.take(MAX_BYTES).read_to_end(&mut bytes).ok()?;
         Some(String::from_utf8_lossy(&bytes).into_owned())
+    }
+
+    /// The files that its arguments name, and the files with settings in the directories that they name.
+    pub(crate) fn named_files(self) -> Vec<PathBuf> {
+        let mut all = Vec::new();
+        for path in self.arguments().into_iter().skip(1).map(PathBuf::from) {
+            let Some(found) = self.find_settings(&path) else { continue };
+            match fs::read_dir(path_of(&found)) {
+                Ok(entries) => {
+                    let inner = entries.flatten().map(|entry| path.join(entry.file_name()));
+                    all.extend(
+                        inner
+                            .filter(|file| file.extension().is_some_and(|end| end == "cfg" || end == "conf")),
+                    );
+                }
+                Err(_) => all.push(path),
+            }
+        }
+        all
+    }
+
+    pub(crate) fn started(self) -> Option<SystemTime> {
+        const START_FIELD: usize = 19;
+        let ticks: u64 =
+            self.read("stat").rsplit_once(')')?.1.split_whitespace().nth(START_FIELD)?.parse().ok()?;
+        let uptime = Duration::try_from(clock_gettime(ClockId::Boottime)).ok()?;
+        Some(
+            SystemTime::now() - uptime + Duration::from_millis((ticks + 1) * 1000 / clock_ticks_per_second()),
+        )
     }
 
     pub(crate) fn is_baton(self) -> bool {

@@ -171,6 +171,8 @@ impl SideQuestion {
             let keeper = service.lease_of(&self.region).and_then(|(lease, side)| lease.keeper(side));
             let retained = keeper.into_iter().flat_map(|keeper| &keeper.retained).map(SocketAddr::port);
             let poolers = service.file.poolers.iter().filter(|pooler| pooler.agent == self.agent);
+            let relays = service.findings(&self.region).filter(|one| one.name == finding::RELAY);
+            let relay_ports = relays.flat_map(|one| &one.objects).filter_map(|port| port.parse().ok());
             self.query(
                 service,
                 service.file.examine.as_ref()?,
@@ -179,6 +181,7 @@ impl SideQuestion {
                     ("standby-port", value("port")),
                     ("protected-ports", &list_ports(service.protected_ports(&self.region))),
                     ("retained-ports", &list_ports(retained)),
+                    ("relay-ports", &list_ports(relay_ports)),
                     ("pooler-ports", &list_ports(poolers.map(|pooler| pooler.port))),
                 ],
             )
