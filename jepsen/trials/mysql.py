@@ -204,7 +204,7 @@ def own_login_stays(store: Store[MySql]) -> None:
 
 @group.trial(MySql)
 def clone_is_held_up(store: Store[MySql]) -> None:
-    """The copy has a row that no log names, and a typing error in its file. Then its clone fails, and must leave nothing behind. Foreign files stay."""
+    """The copy has a row that no log names, and a typing error in its file. Then one clone fails and one is cancelled, and neither may leave anything behind. Foreign files stay."""
     store.manage()
     (store.west.data / "backups").mkdir()
     foreign = [store.west.data / name for name in ("notes.txt", "backups/monday.sql", "shop/notes.txt")]
@@ -222,7 +222,15 @@ def clone_is_held_up(store: Store[MySql]) -> None:
     store.await_problem("the clone has failed")
     (draft := ROOT / f".baton-{store.west.host}-3306.part").touch()
     wait_for("the earlier settings", lambda: store.west.sql("SELECT @@super_read_only AND COALESCE(@@clone_valid_donor_list, '') = ''") == "1" and not draft.exists())
+    store.west.sql("SET GLOBAL clone_max_data_bandwidth = 1")
     store.east.sql("SET sql_log_bin = 0; GRANT BACKUP_ADMIN ON *.* TO baton")
+    clones = "SELECT COUNT(*) FROM performance_schema.clone_status WHERE state = 'In Progress'"
+    wait_for("a slow clone", lambda: store.west.sql(clones) == "1" and any(store.west.data.glob("*#clone")))
+    store.cluster.baton("automation", "off", "--reason", "too slow")
+    store.cluster.baton("run", "cancel", store.show()["work"][0]["run"], "--reason", "too slow")
+    wait_for("the end of the clone", lambda: store.west.sql(clones) == "0" and not any(store.west.data.glob("*#clone")), 20)
+    store.west.sql("SET GLOBAL clone_max_data_bandwidth = 0")
+    store.cluster.baton("automation", "on")
     store.await_whole()
     assert [file.read_text() for file in (*foreign[:2], *store.west.data.glob(".baton.kept-shop-*/notes.txt"))] == ["keep"] * 3
     assert ["'own'" in file.read_text() for file in ROOT.glob("baton-shop-west-discarded-*")] == [True]
@@ -235,7 +243,7 @@ def too_many_connections(store: Store[MySql]) -> None:
 
     store.manage()
     store.east.sql("SET GLOBAL max_connections = 20")
-    held = []
+    held: list[object] = []
 
     def leak() -> bool:
         with suppress(pymysql.MySQLError):

@@ -166,7 +166,7 @@ pub(in crate::mysql) fn rollback_of(transaction: &Fields) -> Result<String> {
 
 /// Removes the settings and the draft of a `follow` that was ended, whatever role the server has by now.
 pub(in crate::mysql) fn clean_up(side: &Side, session: &mut Session, data: &Path) -> Result<()> {
-    const CLONES: &str = "SELECT 1 FROM information_schema.processlist WHERE info LIKE 'CLONE %'";
+    const CLONES: &str = "SELECT id FROM information_schema.processlist WHERE info LIKE 'CLONE %' AND user = SUBSTRING_INDEX(USER(), '@', 1)";
     let draft = Some(surplus::draft_of(side)).filter(|draft| discard::is_saved(draft, data));
     let replaced = files::read(&data.join(REPLACED))?;
     if draft.is_none() && replaced.is_none() {
@@ -174,8 +174,8 @@ pub(in crate::mysql) fn clean_up(side: &Side, session: &mut Session, data: &Path
     }
     // A `follow` holds the lock, and the server goes on with a clone without its client.
     let _lock = rescue::try_lock(data)?;
-    if !session.column(CLONES)?.is_empty() {
-        return Ok(());
+    if let Some(id) = session.column(CLONES)?.first() {
+        return session.run(&format!("KILL {id}"));
     }
     draft.iter().try_for_each(|draft| discard::remove(draft))?;
     let Some(replaced) = replaced else { return Ok(()) };
