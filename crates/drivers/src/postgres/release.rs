@@ -40,6 +40,10 @@ pub(super) fn release(side: &Side) -> Result<Outputs> {
         release.stopped()?;
     }
     release.finish()?;
+    if side.values.is_primary().unwrap_or(true) {
+        let (user, database) = (side.values.get("user"), side.values.get("database"));
+        release.remains.push(format!("the canary's table baton_canary remains in the database {database}. So do the file baton.room on each side, and any lines that you have added for {user} to pg_hba.conf"));
+    }
     boot_guard::remove(side.values.service())?;
     Ok(vec![(REMAINS, release.remains.join("\n"))])
 }
@@ -55,8 +59,6 @@ impl Release<'_> {
         if !is_standby {
             self.restore_waits(session, &settings)?;
             self.restore_unused_slot(settings.get(OWN_SLOT))?;
-            let (user, database) = (self.side.values.get("user"), self.side.values.get("database"));
-            self.remains.push(format!("the canary's table baton_canary in the database {database} and the file baton.room remain, and so do any lines for {user} in pg_hba.conf"));
         } else if let Ok(primary) =
             self.side.values.primary().and_then(|address| Ok(Session::open(self.side, &address)?))
             && self.side.is_receiving()
@@ -94,6 +96,10 @@ impl Release<'_> {
             self.remains.extend((!former.is_empty()).then(|| {
                 format!("the server does not stream, so it has no slot; once it does, create {former} on its primary, and set {OWN_SLOT}")
             }));
+        } else if !present.is_empty() && self.side.file(STANDBY_SIGNAL).exists() {
+            self.remains.push(format!(
+                "the server does not stream; it needs the slot {present} on its primary, which may lack that"
+            ));
         }
         Ok(())
     }

@@ -129,6 +129,7 @@ fn has_foreign_keys(head: &[u8], stream: &str) -> bool {
 pub(super) fn find_late_keys(session: &mut Session, after_ms: u64) -> Result<Late> {
     const READING: &str = "looking for writes from after the promotion";
     let (info, mut late, mut progress) = (session.info()?, Late::default(), Progress::begin(READING, None));
+    ensure!(!info.get("maxmemory_policy").ends_with("-lfu"), "with an LFU policy, it keeps no times of keys");
     let mut steps = 0;
     for database in info.0.keys().filter_map(|name| name.strip_prefix("db")?.parse::<u32>().ok()) {
         let mut cursor = "0".to_owned();

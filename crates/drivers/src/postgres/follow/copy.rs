@@ -1,10 +1,13 @@
 //! Gives a server new content, from the primary or from a backup.
 
+use std::fs::File;
+use std::io::{Read, Seek};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
+use rustix::fs::{MemfdFlags, memfd_create};
 use serde::Deserialize;
 
 use super::directory::{NEW, ServerDirectory};
@@ -121,7 +124,12 @@ impl Transfer<'_> {
         if copied.is_err() {
             self.rebuild.make_room()?;
         }
-        copied.with_context(|| format!("the copy of {} has failed", self.primary.session.address))
+        copied.with_context(|| {
+            format!(
+                "the copy of {} has failed, and the log of that server may say why",
+                self.primary.session.address
+            )
+        })
     }
 
     fn copy_primary(&self) -> Result<()> {
@@ -132,14 +140,25 @@ impl Transfer<'_> {
             .filter(|space| space.is_linked())
             .zip(self.linked.iter().map(|directory| directory.path.join(NEW)));
         let mut command = base_backup(side, &self.primary.session.address, &side.file(NEW), directories);
-        self.watch(command.arg("--waldir").arg(&log), "copying the primary", || {
+        let mut messages = File::from(memfd_create("messages", MemfdFlags::CLOEXEC)?);
+        command.arg("--waldir").arg(&log).stderr(messages.try_clone()?);
+        let copied = self.watch(&mut command, "copying the primary", || {
             // The newest file may be incomplete, and its first record may begin in the one before.
             let received = files::list(&log)?
                 .iter()
                 .filter_map(|file| segment_start(files::name(file), self.primary.segment_bytes))
                 .max();
             Ok(received.unwrap_or(0).saturating_sub(self.primary.segment_bytes))
-        })
+        });
+        // The summary of a step has only its last lines, and pg_basebackup ends with those of its clean-up.
+        let mut bytes = Vec::new();
+        messages.rewind().and_then(|()| messages.read_to_end(&mut bytes))?;
+        let text = String::from_utf8_lossy(&bytes);
+        eprint!("{text}");
+        match text.lines().find(|line| line.contains("error:")) {
+            Some(cause) => copied.context(cause.to_owned()),
+            None => copied,
+        }
     }
 
     fn restore_backup(&self, flags: Vec<String>) -> Result<()> {
