@@ -60,8 +60,8 @@ pub(super) fn follow(side: &Side) -> Result<Outputs> {
     legacy::adopt(side)?;
     rebuild::forget(side)?;
     let launcher = &Launcher::find(side)?;
-    // No rebuild could mend the settings, and the old content would be gone. A new disk gets those of the primary.
-    if launcher.main_file().exists() {
+    // No rebuild could mend the settings, and the old content would be gone.
+    if side.has_database() && launcher.main_file().exists() {
         launcher.setting("port").map_err(|error| refusal(format!("{error:#}")))?;
     }
     let method = match Saved::earlier(side)? {
