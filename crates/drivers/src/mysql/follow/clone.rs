@@ -166,7 +166,7 @@ pub(in crate::mysql) fn rollback_of(transaction: &Fields) -> Result<String> {
 
 /// Removes the settings and the draft of a `follow` that was ended, whatever role the server has by now.
 pub(in crate::mysql) fn clean_up(side: &Side, session: &mut Session, data: &Path) -> Result<()> {
-    const CLONES: &str = "SELECT id FROM information_schema.processlist WHERE info LIKE 'CLONE %' AND user = SUBSTRING_INDEX(USER(), '@', 1)";
+    const CLONES: &str = "SELECT pid FROM performance_schema.clone_status WHERE state = 'In Progress'";
     let draft = Some(surplus::draft_of(side)).filter(|draft| discard::is_saved(draft, data));
     let replaced = files::read(&data.join(REPLACED))?;
     if draft.is_none() && replaced.is_none() {
@@ -174,7 +174,8 @@ pub(in crate::mysql) fn clean_up(side: &Side, session: &mut Session, data: &Path
     }
     // A `follow` holds the lock, and the server goes on with a clone without its client.
     let _lock = rescue::try_lock(data)?;
-    if let Some(id) = session.column(CLONES)?.first() {
+    // A server without the plugin lacks that table.
+    if let Some(id) = session.column(CLONES).unwrap_or_default().first() {
         return session.run(&format!("KILL {id}"));
     }
     draft.iter().try_for_each(|draft| discard::remove(draft))?;
