@@ -124,8 +124,6 @@ def shared_pooler_on_the_socket(shop: Shop) -> None:
     shop.manage()
     for server in (shop.east, shop.west):
         PgBouncer(shop.world, server.region, f"shop = {socket_of(server)}\nbilling = host=10.0.3.5")
-    shop.cluster.baton("service", "pause", "shop")
-    shop.cluster.baton("service", "resume", "shop")
     shop.cluster.await_problem("shop", "--protect shop=6432")
     for region in ("west", "east"):
         shop.cluster.baton("service", "move", "shop", "--to", region, "--wait")

@@ -54,7 +54,7 @@ use crate::rescue::Transfer;
 pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
     let side = &Side::find(values)?;
     match verb {
-        "status" => return status::status(side),
+        "status" => return status::status(side).map(crate::relays::with_listeners),
         "examine" => return examine::find(side).map(crate::findings::outputs),
         "export" => return export::export(side, &Transfer::open(&side.values)?),
         "import" => import::import(side, &Transfer::open(&side.values)?)?,

@@ -68,7 +68,7 @@ pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
         _ => None,
     };
     match verb {
-        "status" => return status::status(side),
+        "status" => return status::status(side).map(crate::relays::with_listeners),
         "examine" => return examine::examine(side),
         "follow" => return follow::follow(side),
         "rehearse" => return rehearse::rehearse(side),

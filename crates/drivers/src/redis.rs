@@ -40,7 +40,7 @@ use crate::host::daemon::Daemon;
 pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
     let side = &Side::find(values)?;
     match verb {
-        "status" => return status::status(side),
+        "status" => return status::status(side).map(crate::relays::with_listeners),
         "examine" => return examine::find(side).map(crate::findings::outputs),
         "start" => side.start()?,
         "guard" => boot_guard::install(&side.values, side.unit()?)?,

@@ -10,7 +10,7 @@ use anyhow::Result;
 use baton_plan::finding::{Finding, FindingKind, PORTS, RELAY};
 use rustix::fs::OFlags;
 
-use crate::call::Values;
+use crate::call::{Outputs, Values};
 use crate::findings::{is_loopback, knows_ports};
 use crate::host::owner::as_agent;
 use crate::host::process::Process;
@@ -68,6 +68,16 @@ pub(crate) fn find(values: &Values, sockets: &[PathBuf]) -> Vec<Finding> {
         )
     });
     programs.iter().filter_map(|program| judge(values, program)).chain(blind).collect()
+}
+
+/// Adds an output to those of `status`, which changes with the ports of this host. The side is then examined at once.
+pub(crate) fn with_listeners(mut outputs: Outputs) -> Outputs {
+    /// Programs open and close the ports from here on all the time.
+    const FIRST_EPHEMERAL: u16 = 32768;
+    let ports = sockets::tcp_listeners().unwrap_or_default().into_iter().map(|(_, address)| address.port());
+    let ports = BTreeSet::from_iter(ports.filter(|port| *port < FIRST_EPHEMERAL));
+    outputs.push(("listeners", crc32c::crc32c(format!("{ports:?}").as_bytes()).to_string()));
+    outputs
 }
 
 fn programs(values: &Values, sockets: &[PathBuf], clients: &[u32]) -> Result<BTreeSet<Program>> {

@@ -47,7 +47,7 @@ fn is_due(facts: &Facts<'_>, region: &str) -> bool {
     let changed_ms =
         service.record.sides.values().map(|side| side.changed_ms.max(side.since_ms)).max().unwrap_or(0);
     let has_problem = failure.is_some() || service.findings(region).any(|one| one.kind.degrades());
-    // A pooler that has gone may only be restarting, so the rest grows with the time since it was seen.
+    // A pooler that has gone may only be restarting, and a new one may get its first session later. So the rest grows slowly.
     let calm_ms = if has_problem { 0 } else { gap_ms.map_or(MINUTE_MS, |ms| answered_ms.saturating_sub(ms)) };
     let rest_ms = calm_ms.max(answered_ms.saturating_sub(*asked_ms) * REST_FACTOR);
     let has_news = *asked_ms <= changed_ms && facts.now_ms >= changed_ms + SETTLE_MS;

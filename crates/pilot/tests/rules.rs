@@ -148,6 +148,17 @@ fn a_way_around_the_keeper_lets_only_a_stop_or_a_person_end_the_old_primary() {
 }
 
 #[test]
+fn a_side_is_examined_at_once_when_its_host_opens_a_port() {
+    for (listeners, health) in [(0, Health::Serving), (7, Health::Degraded)] {
+        let mut world = World::new(Setting::WithCanary, &ROWS);
+        world.wait(10_000);
+        (world.hosts[0].finding, world.hosts[0].server.listeners) = ("risk relay a", listeners);
+        world.wait(5000);
+        assert_eq!(world.decisions[0].health, health);
+    }
+}
+
+#[test]
 fn a_way_around_the_keeper_that_returns_is_found_soon() {
     let mut world = World::new(Setting::WithCanary, &ROWS);
     for (finding, ms, health) in [

@@ -35,6 +35,7 @@ pub(crate) struct Server {
     pub(crate) hangs: bool,
     /// The age of the writes that it says it has not applied.
     pub(crate) unapplied_s: u32,
+    pub(crate) listeners: u32,
     /// It cannot start.
     pub(crate) is_broken: bool,
     /// Its log has lost its last commit, which only `export` notices.

@@ -466,6 +466,7 @@ impl World {
             let awaited = server.awaits.iter().map(|copy| REGIONS[*copy]).filter(|_| self.hosts.len() > 2);
             outputs.insert("awaits".into(), Vec::from_iter(awaited).join(","));
         }
+        outputs.insert("listeners".into(), server.listeners.to_string());
         if server.unapplied_s > 0 {
             outputs.insert("unapplied".into(), server.unapplied_s.to_string());
         }

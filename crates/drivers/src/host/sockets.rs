@@ -1,5 +1,7 @@
 //! The sockets in the agent's network. The layouts of the messages are those of the kernel's `unix_diag.h`.
 
+use std::fs::File;
+use std::io::{BufRead, BufReader};
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 
@@ -25,7 +27,9 @@ const PEER: u16 = 2;
 pub(crate) fn tcp_listeners() -> Result<Vec<(u32, SocketAddr)>> {
     let mut all = Vec::new();
     for table in ["/proc/self/net/tcp", "/proc/self/net/tcp6"] {
-        all.extend(files::read(table.as_ref())?.unwrap_or_default().lines().filter_map(parse_listener));
+        let Some(file) = files::optional(File::open(table), table.as_ref())? else { continue };
+        // The listeners come first, and a busy host has many thousands of connections.
+        all.extend(BufReader::new(file).lines().skip(1).map_while(|line| parse_listener(&line.ok()?)));
     }
     Ok(all)
 }

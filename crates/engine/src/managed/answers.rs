@@ -45,6 +45,9 @@ impl SideState {
         if old.is_some_and(|old| old.role != status.role) {
             self.restarted_ms = now.time_ms;
         }
+        if rules.finds_gaps() && old.is_some_and(|old| old.listeners != status.listeners) {
+            self.examination.gap_ms = Some(now.time_ms);
+        }
         let has_committed = |old: &Status| {
             if rules.keeps_evidence() {
                 status.has_committed_since(old)

@@ -187,7 +187,7 @@ pub struct Examination {
     pub asked_ms: u64,
     /// When it last answered or failed.
     pub answered_ms: u64,
-    /// When it last found a way around the keeper.
+    /// When it last found a way around the keeper, or a new one may have opened.
     #[serde(with = "since_8")]
     pub gap_ms: Option<u64>,
 }

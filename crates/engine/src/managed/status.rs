@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use baton_plan::params::is_region;
 use baton_plan::since::Rules;
-use baton_plan::stored::since_7;
+use baton_plan::stored::{since_7, since_8};
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
@@ -46,6 +46,9 @@ pub struct Status {
     /// The age of the oldest write that a copy has received and does not show yet, in seconds.
     #[serde(with = "since_7")]
     pub unapplied_s: u32,
+    /// A number that changes when a program on its host opens or closes a port.
+    #[serde(with = "since_8")]
+    pub listeners: u32,
 }
 
 /// How many of its acknowledged writes a primary has in a log that `export` can read.
@@ -175,6 +178,7 @@ impl Status {
             awaits: None,
             traffic: None,
             unapplied_s: get("unapplied").and_then(|text| text.parse().ok()).unwrap_or(0),
+            listeners: get("listeners").and_then(|text| text.parse().ok()).unwrap_or(0),
             warning: warning(outputs),
             rescuable: match get("rescuable") {
                 Some("most") => Rescuable::Most,
