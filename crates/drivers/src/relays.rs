@@ -24,6 +24,9 @@ const PROXIES: &str = "envoy haproxy maxscale mysqlrouter nginx nutcracker odyss
 const OBSERVERS: &str = "alloy barman collectd mysqld netdata otelcol otelcol-contrib patroni pg_autoctl pgbackrest pmm-agent \
     postgres postmaster redis-server telegraf valkey-server zabbix_agent2 zabbix_agentd";
 
+/// Programs open and close the ports from here on all the time.
+const FIRST_EPHEMERAL: u16 = 32768;
+
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Program {
     name: String,
@@ -72,8 +75,6 @@ pub(crate) fn find(values: &Values, sockets: &[PathBuf]) -> Vec<Finding> {
 
 /// Adds an output to those of `status`, which changes with the ports of this host. The side is then examined at once.
 pub(crate) fn with_listeners(mut outputs: Outputs) -> Outputs {
-    /// Programs open and close the ports from here on all the time.
-    const FIRST_EPHEMERAL: u16 = 32768;
     let ports = sockets::tcp_listeners().unwrap_or_default().into_iter().map(|(_, address)| address.port());
     let ports = BTreeSet::from_iter(ports.filter(|port| *port < FIRST_EPHEMERAL));
     outputs.push(("listeners", crc32c::crc32c(format!("{ports:?}").as_bytes()).to_string()));
@@ -81,14 +82,15 @@ pub(crate) fn with_listeners(mut outputs: Outputs) -> Outputs {
 }
 
 fn programs(values: &Values, sockets: &[PathBuf], clients: &[u32]) -> Result<BTreeSet<Program>> {
-    let (mut listeners, mut all) = (None, BTreeSet::new());
+    let (mut listeners, mut connections, mut all) = (None, None, BTreeSet::new());
     for process in Process::all() {
         let name = process.name();
         let is_proxy = name == PGBOUNCER || PROXIES.split_whitespace().any(|proxy| proxy == name);
         if !is_proxy && (clients.is_empty() || is_observer(process)) || process.title().is_empty() {
             continue;
         }
-        let own = process.sockets();
+        let seen = process.sockets();
+        let own = seen.as_deref().unwrap_or_default();
         let has_session = own.iter().any(|inode| clients.contains(inode));
         let reach = match name.as_str() {
             PGBOUNCER if sockets.iter().any(|socket| files::name(socket).starts_with(SOCKET_PREFIX)) => {
@@ -100,16 +102,20 @@ fn programs(values: &Values, sockets: &[PathBuf], clients: &[u32]) -> Result<BTr
         if reach.is_none() && (name == PGBOUNCER || !is_proxy || earlier.is_empty()) {
             continue;
         }
-        let listeners: &Vec<(u32, SocketAddr)> = match &mut listeners {
-            Some(known) => known,
-            unknown => unknown.insert(sockets::tcp_listeners()?),
-        };
+        let listeners = read_once(&mut listeners, sockets::tcp_listeners)?;
         // Many other programs have a port for their own administration on loopback.
         let takes_clients =
             |address: &SocketAddr| is_proxy || !address.ip().is_loopback() || is_loopback(values.get("host"));
         let addresses =
             listeners.iter().filter(|(inode, address)| own.contains(inode) && takes_clients(address));
-        let ports = BTreeSet::from_iter(addresses.map(|(_, address)| address.port()));
+        let mut ports = BTreeSet::from_iter(addresses.map(|(_, address)| address.port()));
+        // After a reload, the earlier process listens no more, and still serves its clients.
+        if is_proxy && has_session && ports.is_empty() {
+            let connections = read_once(&mut connections, sockets::tcp_sockets)?.iter();
+            let used =
+                connections.filter(|(inode, _)| own.contains(inode)).map(|(_, address)| address.port());
+            ports.extend(used.filter(|port| *port < FIRST_EPHEMERAL));
+        }
         // An edit alone does not end a finding, because the proxy goes on with the settings that it has read.
         let was_relay = ports.iter().any(|port| earlier.contains(&port.to_string().as_str()));
         let Some(reach) =
@@ -117,10 +123,17 @@ fn programs(values: &Values, sockets: &[PathBuf], clients: &[u32]) -> Result<BTr
         else {
             continue;
         };
-        let is_hidden = own.is_empty() || !process.shares_network();
+        let is_hidden = seen.is_none() || !process.shares_network();
         all.extend((!ports.is_empty() || is_hidden).then_some(Program { name, ports, reach }));
     }
     Ok(all)
+}
+
+fn read_once<T>(kept: &mut Option<T>, read: fn() -> Result<T>) -> Result<&T> {
+    Ok(match kept {
+        Some(known) => known,
+        unknown => unknown.insert(read()?),
+    })
 }
 
 fn is_observer(process: Process) -> bool {
@@ -255,7 +268,7 @@ fn judge(values: &Values, Program { name, ports, reach }: &Program) -> Option<Fi
 
 #[cfg(test)]
 mod tests {
-    use std::net::TcpListener;
+    use std::net::{TcpListener, TcpStream};
     use std::os::fd::OwnedFd;
     use std::os::unix::net::{UnixListener, UnixStream};
     use std::process::{Command, Stdio};
@@ -320,6 +333,29 @@ mod tests {
         assert_eq!(look(&port), "");
         drop(child.stdin.take());
         child.wait().unwrap();
+    }
+
+    #[test]
+    fn a_proxy_that_listens_no_more_is_a_relay_while_it_has_a_client() {
+        let folder = tempfile::tempdir().unwrap();
+        let (sockets, program) = ([folder.path().join("db.sock")], folder.path().join("haproxy"));
+        let server = UnixListener::bind(&sockets[0]).unwrap();
+        let listener = (2000..3000).find_map(|port| TcpListener::bind(("127.0.0.1", port)).ok()).unwrap();
+        let address = listener.local_addr().unwrap();
+        let (_client, session) =
+            (TcpStream::connect(address).unwrap(), UnixStream::connect(&sockets[0]).unwrap());
+        let (_accepted, (served, _)) = (server.accept().unwrap(), listener.accept().unwrap());
+        drop(listener);
+        std::os::unix::fs::symlink("/bin/sh", &program).unwrap();
+        let mut command = Command::new(program);
+        command.args(["-c", "read line"]).stdin(OwnedFd::from(session)).stdout(OwnedFd::from(served));
+        let mut child = command.spawn().unwrap();
+        drop(command);
+        crate::runtime::wait_until(|| Ok(Process(child.id().cast_signed()).title().ends_with("read line")))
+            .unwrap();
+        let found = summary(&find(&Values::of_west(&[("protected-ports", "")]), &sockets));
+        child.kill().and(child.wait()).unwrap();
+        assert_eq!(found, format!("risk relay:{}", address.port()));
     }
 
     #[test]

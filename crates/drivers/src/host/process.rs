@@ -111,11 +111,12 @@ impl Process {
     }
 
     /// The inodes of its sockets. Only root and its own user can see them.
-    pub(crate) fn sockets(self) -> Vec<u32> {
-        let files = fs::read_dir(self.path("fd")).into_iter().flatten().flatten();
+    pub(crate) fn sockets(self) -> Option<Vec<u32>> {
+        self.directory()?;
+        let files = fs::read_dir(self.path("fd")).ok()?.flatten();
         let inode =
             |target: PathBuf| target.to_str()?.strip_prefix("socket:[")?.strip_suffix(']')?.parse().ok();
-        files.filter_map(|file| inode(fs::read_link(file.path()).ok()?)).collect()
+        Some(files.filter_map(|file| inode(fs::read_link(file.path()).ok()?)).collect())
     }
 
     /// Opens a path as the process sees it, which differs in a container.

@@ -12,6 +12,7 @@ use rustix::net::{
 
 use super::files;
 
+const LISTENING: &str = "0A";
 const HEADER_BYTES: usize = 16;
 /// The kinds of messages.
 const ERROR: u16 = 2;
@@ -25,19 +26,29 @@ const PEER: u16 = 2;
 
 /// The inode and the address of each TCP listener.
 pub(crate) fn tcp_listeners() -> Result<Vec<(u32, SocketAddr)>> {
+    // The listeners come first, and a busy host has many thousands of connections.
+    read_tcp_while(|state| state == LISTENING)
+}
+
+/// The same for all TCP sockets.
+pub(crate) fn tcp_sockets() -> Result<Vec<(u32, SocketAddr)>> {
+    read_tcp_while(|_| true)
+}
+
+fn read_tcp_while(is_wanted: fn(&str) -> bool) -> Result<Vec<(u32, SocketAddr)>> {
     let mut all = Vec::new();
     for table in ["/proc/self/net/tcp", "/proc/self/net/tcp6"] {
         let Some(file) = files::optional(File::open(table), table.as_ref())? else { continue };
-        // The listeners come first, and a busy host has many thousands of connections.
-        all.extend(BufReader::new(file).lines().skip(1).map_while(|line| parse_listener(&line.ok()?)));
+        all.extend(BufReader::new(file).lines().skip(1).map_while(|line| parse_tcp(&line.ok()?, is_wanted)));
     }
     Ok(all)
 }
 
-fn parse_listener(line: &str) -> Option<(u32, SocketAddr)> {
-    let [_, local, _, "0A", _, _, _, _, _, inode, ..] = Vec::from_iter(line.split_whitespace())[..] else {
+fn parse_tcp(line: &str, is_wanted: fn(&str) -> bool) -> Option<(u32, SocketAddr)> {
+    let [_, local, _, state, _, _, _, _, _, inode, ..] = Vec::from_iter(line.split_whitespace())[..] else {
         return None;
     };
+    is_wanted(state).then_some(())?;
     let (host, port) = local.split_once(':')?;
     let words = (0..host.len())
         .step_by(8)
