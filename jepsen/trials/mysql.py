@@ -225,10 +225,10 @@ def clone_is_held_up(store: Store[MySql]) -> None:
     store.west.sql("SET GLOBAL clone_max_data_bandwidth = 1")
     store.east.sql("SET sql_log_bin = 0; GRANT BACKUP_ADMIN ON *.* TO baton")
     clones = "SELECT COUNT(*) FROM performance_schema.clone_status WHERE state = 'In Progress'"
-    wait_for("a slow clone", lambda: store.west.sql(clones) == "1" and any(store.west.data.glob("*#clone")))
+    wait_for("a slow clone", lambda: store.west.sql(clones) == "1" and any(store.west.data.glob("*.#clone")))
     store.cluster.baton("automation", "off", "--reason", "too slow")
     store.cluster.baton("run", "cancel", store.show()["work"][0]["run"], "--reason", "too slow")
-    wait_for("the end of the clone", lambda: store.west.sql(clones) == "0" and not any(store.west.data.glob("*#clone")), 20)
+    wait_for("the end of the clone", lambda: store.west.sql(clones) == "0" and not any(store.west.data.glob("*.#clone")), 20)
     store.west.sql("SET GLOBAL clone_max_data_bandwidth = 0")
     store.cluster.baton("automation", "on")
     store.await_whole()

@@ -28,10 +28,13 @@ def follow_log(shop: Shop, number: int) -> str:
 
 
 def lose_idle_primary(shop: Shop) -> None:
-    """Its copy has all rows."""
+    """Its copy has all rows, but not all of its log, so it will need a rebuild."""
     with shop.client.turn:
         shop.client.await_rows(shop.standby)
+        shop.world.stall(shop.primary.region, shop.primary.port, {shop.standby.region})
+        shop.primary.sql("SELECT pg_create_restore_point('unsent'); CHECKPOINT")
         shop.world.power_off(shop.primary.region)
+    shop.world.unstall()
     shop.swap()
     wait_for("the failover", lambda: shop.client.side() == shop.primary.region)
 
@@ -56,7 +59,7 @@ def secured(shop: Shop) -> None:
     logins = {"password": f"file:{ROOT}/secret", "client-user": "canary", "client-password": f"file:{ROOT}/plain", "database": "baton"}
     shop.manage(**logins)
     await_canaries(shop)
-    assert "has the password of the superuser" in follow_log(shop, 1)
+    assert "replicates as the superuser" in follow_log(shop, 1)
     shop.manage(tls=str(AUTHORITY), **logins)
     shop.east.sql("CREATE UNLOGGED TABLE sessions ()")
     assert "unlogged tables postgres.public.sessions" in refused_move(shop)
