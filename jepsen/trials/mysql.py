@@ -251,7 +251,8 @@ def too_many_connections(store: Store[MySql]) -> None:
                 held.append(pymysql.connect(unix_socket=str(store.east.socket), user="app"))
         return PAGES.exists()
 
-    wait_for("the refusal", lambda: leak() or "Too many connections" in str(store.show()["problems"]))
+    # A session of Baton that was open at the first refusal leaves a free connection for a moment.
+    wait_for("the refusals", lambda: leak() or all("Too many connections" in str(one["failure"]) for one in store.show()["canary"]))
     wait_for("a page", lambda: leak() or store.show()["health"] != "degraded")
     assert PAGES.exists(), store.show()
     held.clear()
