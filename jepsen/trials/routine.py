@@ -26,7 +26,8 @@ class Fleet:
         east, *others = self.hosts = setup.set_up(world)
         others[1].do(f"systemctl enable postgresql; systemctl stop {UNIT}; rm -r {DATA}")
         for host in self.hosts:
-            host.do(f"echo 'host all all {ADDRESS['south']}/32 trust' >> /etc/postgresql/15/main/pg_hba.conf")
+            for client in ("south", "outside"):
+                host.do(f"echo 'host all all {ADDRESS[client]}/32 trust' >> /etc/postgresql/15/main/pg_hba.conf")
             allow_replication(host)
             host.do(f"systemctl reload {UNIT} || true")
         for host, invitation in zip(others, setup.init(east), strict=True):
