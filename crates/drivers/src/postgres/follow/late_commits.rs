@@ -1,7 +1,6 @@
 //! A failover has announced the loss of the commits before its promotion. Later ones came past the fence, as through the Unix socket.
 
 use std::collections::BTreeMap;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, ensure};
 
@@ -54,7 +53,7 @@ fn promotion_ms(primary: &Primary, fork: u64) -> Result<i64> {
     let age_ms: i64 = primary.session.get(&format!(
         "SELECT (extract(epoch FROM now() - modification) * 1000)::bigint FROM pg_stat_file({file})"
     ))?;
-    Ok(i64::try_from(SystemTime::now().duration_since(UNIX_EPOCH)?.as_millis())? - age_ms)
+    Ok(i64::try_from(late::now_ms())? - age_ms)
 }
 
 fn canary_table(side: &Side, primary: &Primary) -> Result<(u32, u32)> {
