@@ -36,7 +36,7 @@ use self::save::Saved;
 pub(super) use self::save::{find_unarchived, place_beside};
 use self::standby::Standby;
 use super::launcher::Launcher;
-use super::layout::Place;
+use super::layout::DirectoryKind;
 use super::server::Phase;
 use super::side::{STANDBY_SIGNAL, Side};
 use super::slots;
@@ -151,8 +151,9 @@ fn replace(
 ) -> Result<RejoinMethod> {
     let spaces = tablespaces(&primary.session)?;
     let linked = spaces.iter().filter(|space| space.is_linked());
-    let places = linked
-        .map(|space| (Place::Tablespace { oid: space.oid, major: primary.major }, (&space.path).into()));
+    let places = linked.map(|space| {
+        (DirectoryKind::Tablespace { oid: space.oid, major: primary.major }, (&space.path).into())
+    });
     let rebuild = Rebuild::new(launcher, saved, places)?;
     if !launcher.side.has_database() {
         rebuild.mark()?;

@@ -28,7 +28,7 @@ const TEMPORARY_PREFIX: &str = "pgsql_tmp";
 
 /// A kind of directory in which a server has entries. Other entries there belong to somebody else.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Place {
+pub(super) enum DirectoryKind {
     Data,
     Log,
     /// Servers of other major versions may share it.
@@ -50,13 +50,17 @@ fn is_hexadecimal(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|sign| matches!(sign, b'0'..=b'9' | b'A'..=b'F'))
 }
 
-impl Place {
+impl DirectoryKind {
     /// Whether an entry at its top is part of the server's content.
     pub(super) fn has(self, name: &str) -> bool {
         match self {
-            Place::Data => is_one_of(OF_DATA, name) || name == IMPORTED || name.starts_with(DAMAGE_PREFIX),
-            Place::Log => is_one_of(OF_LOG, name) || is_log_file(name) || name.starts_with("xlogtemp."),
-            Place::Tablespace { major, .. } => {
+            DirectoryKind::Data => {
+                is_one_of(OF_DATA, name) || name == IMPORTED || name.starts_with(DAMAGE_PREFIX)
+            }
+            DirectoryKind::Log => {
+                is_one_of(OF_LOG, name) || is_log_file(name) || name.starts_with("xlogtemp.")
+            }
+            DirectoryKind::Tablespace { major, .. } => {
                 name.strip_prefix(&format!("PG_{major}_")).is_some_and(is_number)
             }
         }
@@ -106,15 +110,15 @@ mod tests {
     #[test]
     fn only_the_names_that_a_server_creates_are_its_own() {
         let segment = "000000010000000A000000FE";
-        let space = Place::Tablespace { oid: 1, major: 15 };
+        let space = DirectoryKind::Tablespace { oid: 1, major: 15 };
         for (place, own, foreign) in [
             (
-                Place::Data,
+                DirectoryKind::Data,
                 "base pg_xact backup_label".into(),
                 "base.old pg_log pg_wal PG_VERSION baton.yaml core".into(),
             ),
             (
-                Place::Log,
+                DirectoryKind::Log,
                 format!(
                     "{segment} {segment}.partial {segment}.00000028.backup 00000002.history archive_status"
                 ),

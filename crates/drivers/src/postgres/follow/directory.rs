@@ -9,7 +9,7 @@ use super::save;
 use crate::exit::refuse;
 use crate::host::discard::remove;
 use crate::host::files;
-use crate::postgres::layout::{GLOBAL, LINKS, LOG, Place};
+use crate::postgres::layout::{DirectoryKind, GLOBAL, LINKS, LOG};
 use crate::postgres::side::Side;
 
 /// Each directory of a server may be a volume of its own, so the new and the old content lie inside it.
@@ -21,7 +21,7 @@ const TRASH: &str = "baton.trash.";
 
 pub(in crate::postgres) struct ServerDirectory {
     pub(super) path: PathBuf,
-    pub(super) place: Place,
+    pub(super) place: DirectoryKind,
 }
 
 pub(super) fn move_all(entries: &[PathBuf], to: &Path) -> Result<()> {
@@ -35,12 +35,12 @@ pub(super) fn move_all(entries: &[PathBuf], to: &Path) -> Result<()> {
 
 impl ServerDirectory {
     pub(super) fn data(side: &Side) -> ServerDirectory {
-        ServerDirectory { path: side.data.clone(), place: Place::Data }
+        ServerDirectory { path: side.data.clone(), place: DirectoryKind::Data }
     }
 
     pub(super) fn log(side: &Side) -> ServerDirectory {
         let path = side.data.join(fs::read_link(side.file(LOG)).unwrap_or_else(|_| LOG.into()));
-        ServerDirectory { path, place: Place::Log }
+        ServerDirectory { path, place: DirectoryKind::Log }
     }
 
     /// Those that the server has now.
@@ -48,13 +48,13 @@ impl ServerDirectory {
         let major = side.major()?.unwrap_or(0);
         let spaces = files::list(&side.file(LINKS))?.into_iter().filter_map(|path| {
             let oid = files::name(&path).parse().ok()?;
-            Some(ServerDirectory { path, place: Place::Tablespace { oid, major } })
+            Some(ServerDirectory { path, place: DirectoryKind::Tablespace { oid, major } })
         });
         Ok(spaces.chain([ServerDirectory::log(side), ServerDirectory::data(side)]).collect())
     }
 
     pub(super) fn tablespace(&self) -> Option<u32> {
-        let Place::Tablespace { oid, .. } = self.place else { return None };
+        let DirectoryKind::Tablespace { oid, .. } = self.place else { return None };
         Some(oid)
     }
 
@@ -99,7 +99,7 @@ impl ServerDirectory {
         entries.retain(|entry| {
             let own = files::within(&self.path, entry);
             match self.place {
-                Place::Data => {
+                DirectoryKind::Data => {
                     files::name(entry) != GLOBAL && (own.symlink_metadata().is_err() || !stays(&own))
                 }
                 place => place.has(files::name(entry)),
@@ -173,7 +173,7 @@ mod tests {
         let scratch = Scratch::with(&format!(
             "log/{SEGMENT} log/archive/{SEGMENT} log/dump.sql log/baton.new/{SEGMENT} log/baton.new/archive/of-primary"
         ));
-        let log = ServerDirectory { path: scratch.path("log"), place: Place::Log };
+        let log = ServerDirectory { path: scratch.path("log"), place: DirectoryKind::Log };
         log.swap(&scratch.side, |_| false)
             .and(log.abandon_new())
             .and(log.remove_leftovers(&scratch.side))

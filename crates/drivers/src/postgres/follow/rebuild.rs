@@ -14,7 +14,7 @@ use crate::host::discard::remove;
 use crate::host::files;
 use crate::postgres::config::{AUTO_CONF, AutoConf};
 use crate::postgres::launcher::Launcher;
-use crate::postgres::layout::{CONTROL_FILE, GLOBAL, LINKS, LOG, Place};
+use crate::postgres::layout::{CONTROL_FILE, DirectoryKind, GLOBAL, LINKS, LOG};
 use crate::postgres::side::{REFUSED_MODE, STANDBY_SIGNAL, Side, VERSION_FILE};
 use crate::rescue;
 
@@ -70,7 +70,7 @@ impl<'a> Rebuild<'a> {
     pub(super) fn new(
         launcher: &'a Launcher<'a>,
         _: Saved,
-        spaces: impl Iterator<Item = (Place, PathBuf)>,
+        spaces: impl Iterator<Item = (DirectoryKind, PathBuf)>,
     ) -> Result<Rebuild<'a>> {
         let side = launcher.side;
         let links = if side.is_incomplete() { side.file(MARKER) } else { side.data.clone() }.join(LINKS);
@@ -236,7 +236,7 @@ mod tests {
         let scratch = Scratch::with("space/PG_15_202209061/5/1 space/PG_14_202107181/5/1");
         let launcher = Launcher::without_systemd(&scratch.side).unwrap();
         let begin = |major| {
-            let spaces = [(Place::Tablespace { oid: 7, major }, scratch.path("space"))].into_iter();
+            let spaces = [(DirectoryKind::Tablespace { oid: 7, major }, scratch.path("space"))].into_iter();
             Rebuild::new(&launcher, Saved::earlier(&scratch.side).unwrap().unwrap(), spaces).is_ok()
         };
         assert_eq!([15, 16].map(begin), [false, true]);

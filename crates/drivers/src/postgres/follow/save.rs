@@ -12,7 +12,7 @@ use crate::host::files;
 use crate::host::owner::{as_agent, owns};
 use crate::postgres::config::Config;
 use crate::postgres::launcher::Launcher;
-use crate::postgres::layout::{LOG, Place, is_inner};
+use crate::postgres::layout::{DirectoryKind, LOG, is_inner};
 use crate::postgres::side::Side;
 use crate::postgres::wal::Log;
 use crate::progress::Progress;
@@ -177,7 +177,9 @@ pub(super) fn own_entries(side: &Side, config: &Config) -> Result<Vec<PathBuf>> 
         fs::canonicalize(entry).is_ok_and(|entry| named.iter().any(|path| path.starts_with(&entry)))
     };
     let mut own = Vec::new();
-    for entry in files::list(&side.data)?.into_iter().filter(|entry| !Place::Data.has(files::name(entry))) {
+    for entry in
+        files::list(&side.data)?.into_iter().filter(|entry| !DirectoryKind::Data.has(files::name(entry)))
+    {
         let is_own = ["conf.d", "pg_hba.d", "pg_replslot", "pg_stat_tmp"].contains(&files::name(&entry))
             || entry.is_symlink()
             || !entry.is_dir()
@@ -193,12 +195,12 @@ pub(super) fn entries(side: &Side, entries: Vec<PathBuf>) -> Result<()> {
 }
 
 /// Saves all that the server has not created in an entry at the top of a place, or the whole entry.
-pub(super) fn foreign_files(side: &Side, place: Place, entry: &Path) -> Result<()> {
+pub(super) fn foreign_files(side: &Side, place: DirectoryKind, entry: &Path) -> Result<()> {
     const SEARCHING: &str = "looking for files that the server has not created";
     let kind = match place {
-        Place::Data => PathBuf::from(FOREIGN),
-        Place::Log => Path::new(FOREIGN).join(LOG),
-        Place::Tablespace { oid, .. } => Path::new(FOREIGN).join(format!("tablespace-{oid}")),
+        DirectoryKind::Data => PathBuf::from(FOREIGN),
+        DirectoryKind::Log => Path::new(FOREIGN).join(LOG),
+        DirectoryKind::Tablespace { oid, .. } => Path::new(FOREIGN).join(format!("tablespace-{oid}")),
     };
     if entry.is_symlink() || !place.has(files::name(entry)) {
         return save(side, kind, vec![entry.to_owned()]);
@@ -255,7 +257,7 @@ mod tests {
             fs::write(scratch.path("space/PG_15_1/dump.sql"), text).unwrap();
             foreign_files(
                 &scratch.side,
-                Place::Tablespace { oid, major: 15 },
+                DirectoryKind::Tablespace { oid, major: 15 },
                 &scratch.path("space/PG_15_1"),
             )
             .unwrap();
