@@ -408,7 +408,7 @@ def follow_guide(page: str, folder: str) -> str:
         command = [*inside("east"), "timeout", "--foreground", "300", "bash", "-exc", script]
         done = subprocess.run(command, cwd=PROJECT, env=environment, stdout=terminal, stderr=terminal, start_new_session=True)
     printed = (ROOT / "terminal.log").read_text()
-    assert done.returncode == 0, printed[-3000:]
+    assert done.returncode == 0, f"exit code {done.returncode} after {printed.splitlines()[-6:]}\n{printed[-3000:]}"
     assert "baton-lease" not in run(*inside("east"), "nft", "list", "tables")
     assert not find_processes("keeper")
     return printed

@@ -248,3 +248,18 @@ fn a_fallback_does_not_wait_for_a_follow_that_its_run_has_given_up() {
     world.judge_progress();
     assert_eq!(world.ledger.harm, None);
 }
+
+#[test]
+fn a_service_is_degraded_until_the_keeper_has_opened_its_new_replica() {
+    let mut world = World::new(Setting::WithCanary, &ROWS);
+    world.strike(Move(1));
+    assert!((0..100).any(|_| {
+        world.tick();
+        let service = world.state.managed("shop", world.now()).unwrap();
+        service.writer() == Some("west") && service.is_open("east")
+    }));
+    world.strike(KillKeeper(0));
+    world.tick();
+    assert!(!world.hosts[0].keeper.is_open(world.now_ms));
+    assert_eq!(world.decisions[0].health, Health::Degraded);
+}

@@ -43,6 +43,7 @@ pub(super) fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Concern> {
             "the cluster needs three coordinators".to_owned(),
             Next::Command("baton host invite --coordinator".to_owned()),
         ),
+        None if !service.takes_clients(region) => (format!("{region} is still closed"), show(facts)),
         None if !service.is_witness(region) => {
             (format!("{} has not confirmed a lease that can run out", facts.writer), show(facts))
         }
