@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use baton_engine::clients::{CanaryFailure, CanaryResult, ClientNews};
 use baton_engine::command::{AgentInstance, AttemptResult, Join, MoveRequest, Request};
 use baton_engine::effect::{AgentAction, Assignment, Call};
 use baton_engine::managed::{Health, Next, Status, Topology, Wish};
@@ -19,6 +20,8 @@ const MAX_HARM: u64 = 20;
 /// The longest probation and the stages.
 const RETURN: u64 = 32 * 60;
 const RANDOM_STORIES: u64 = 200;
+/// The requests that one side can serve. That is all of them, except in a rush.
+const CAPACITY: u32 = 400;
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Fault {
@@ -35,6 +38,9 @@ enum Fault {
     NewLeader,
     DrainByHand(usize),
     Maintain,
+    /// So many clients come that no side can be spared.
+    Rush,
+    Calm,
 }
 use Fault::*;
 
@@ -51,7 +57,7 @@ fn faults(sides: usize) -> Vec<Fault> {
     };
     (0..sides)
         .flat_map(own)
-        .chain([ErrorsEverywhere(10), LoseBalancer, FindBalancer, Reload, NewLeader])
+        .chain([ErrorsEverywhere(10), LoseBalancer, FindBalancer, Reload, NewLeader, Rush, Calm])
         .collect()
 }
 
@@ -63,6 +69,10 @@ struct Side {
     heard: u64,
     is_held: bool,
     latency_ms: u32,
+    /// Its requests take longer by this much while it has all traffic.
+    queue_ms: u32,
+    /// The second balancer refuses to drain it.
+    is_pinned: bool,
     maintained: usize,
     /// Its `maintain` fails.
     is_unmaintainable: bool,
@@ -82,6 +92,8 @@ struct Shop {
     now: u64,
     sides: Vec<Side>,
     balancers: usize,
+    /// The requests of all clients. Each balancer gets half of them.
+    load: u32,
     health: Health,
     is_asking: bool,
     hints: Vec<String>,
@@ -108,6 +120,7 @@ impl Shop {
             now: 1,
             sides: vec![Side { shares: [100; 2], ..Side::default() }; sides],
             balancers: 2,
+            load: CAPACITY,
             health: Health::Unknown,
             is_asking: false,
             hints: Vec::new(),
@@ -148,6 +161,8 @@ impl Shop {
             }
             LoseBalancer => self.balancers = 1,
             FindBalancer => self.balancers = 2,
+            Rush => self.load = CAPACITY * 7 / 8 * self.sides.len() as u32,
+            Calm => self.load = CAPACITY,
             Reload => self.sides.iter_mut().for_each(|side| side.shares[0] = 100),
             NewLeader => {
                 self.term += 1;
@@ -220,7 +235,7 @@ impl Shop {
                 } else {
                     let share = value("BATON_SHARE").parse().unwrap();
                     side.returns.extend((side.shares[0] == 0 && share > 0).then_some(self.now));
-                    side.shares[..self.balancers].fill(share);
+                    side.shares[..if side.is_pinned && share == 0 { 1 } else { self.balancers }].fill(share);
                 }
                 let fails = key.step == "maintain" && side.is_unmaintainable;
                 (ending.outcome, ending.exit_code) =
@@ -230,11 +245,21 @@ impl Shop {
         }
     }
 
-    /// Health checks keep requests from a side that is off, and tell nothing about a drained one.
+    /// What the first balancers send to a side. Health checks keep requests from one that is off.
+    fn requests(&self, side: usize, balancers: usize) -> u32 {
+        let at = |balancer: usize| {
+            let weight = |side: &Side| if side.is_off { 0 } else { side.shares[balancer] };
+            self.load / 2 * weight(&self.sides[side]) / self.sides.iter().map(weight).sum::<u32>().max(1)
+        };
+        (0..balancers).map(at).sum()
+    }
+
+    /// Health checks tell nothing about a drained side.
     fn status(&self, side: usize) -> Status {
-        let Side { errors, is_off, shares, .. } = self.sides[side];
+        let Side { errors, is_off, shares, latency_ms, queue_ms, .. } = self.sides[side];
         let shares = &shares[..self.balancers];
-        let requests = if is_off { 0 } else { shares.iter().sum() };
+        let (requests, all) = (self.requests(side, self.balancers), self.requests(side, 2));
+        let accepted = requests * all.min(CAPACITY) / all.max(1);
         let outputs = [
             (
                 "role",
@@ -242,8 +267,8 @@ impl Shop {
             ),
             ("share", Vec::from_iter(shares.iter().map(u32::to_string)).join(",")),
             ("requests", requests.to_string()),
-            ("latency", self.sides[side].latency_ms.to_string()),
-            ("errors", (requests * errors / 100).to_string()),
+            ("latency", (latency_ms + if all == self.load { queue_ms } else { 0 }).to_string()),
+            ("errors", (requests - accepted + accepted * errors / 100).to_string()),
         ];
         Status::parse(&outputs.map(|(name, value)| (name.to_owned(), value)).into(), Topology::ActiveActive)
             .unwrap()
@@ -307,15 +332,11 @@ impl Shop {
             let has_returned =
                 sides.clone().zip(&before).any(|(side, old)| side.is_held && side.shares[0] > old.shares[0]);
             self.require(!has_returned, "a side that a person has drained is back")?;
-            let could_serve =
-                sides.clone().any(|side| side.errors == 0 && !side.has_no_agent && !side.is_held);
+            let healthy = sides.filter(|side| side.errors == 0 && !side.has_no_agent && !side.is_held);
+            let could_serve = healthy.count() as u32 * CAPACITY >= self.load;
             let fails = served.clone().all(|side| side.is_off)
                 || served.clone().any(|side| !side.is_off && side.errors > 0 && side.shares[0] == 100);
-            // A fault just after a drain looks like an overload, so a person must decide about the next drain.
-            let record = self.state.managed("shop", self.stamp()).unwrap().record;
-            let is_up_to_person = self.is_asking
-                && record.sides.values().any(|side| side.share.is_sick && side.share.overload.is_some());
-            self.harmed_for = if fails && could_serve && !is_up_to_person { self.harmed_for + 1 } else { 0 };
+            self.harmed_for = if fails && could_serve { self.harmed_for + 1 } else { 0 };
             self.require(self.harmed_for <= MAX_HARM, "clients fail beside a healthy side")?;
         }
         Ok(())
@@ -369,6 +390,8 @@ fn stories(step: usize, seeds: u64) -> Vec<Story> {
         let seconds = second_faults(faults(2), number, step);
         all.extend(seconds.into_iter().map(|second| Story(2, vec![first, (second, 50)])));
     }
+    all.push(Story(2, vec![(Errors(0, 10), 20), (Errors(1, 100), 25), (Repair(1), 50)]));
+    all.push(Story(2, vec![(Errors(0, 100), 20), (Repair(0), 1), (Errors(1, 100), 50)]));
     all.push(Story(2, vec![(Maintain, 50)]));
     for (number, pause) in [1, 8, 16, 40].into_iter().enumerate() {
         let seconds = second_faults(faults(2), number, step);
@@ -531,12 +554,77 @@ fn a_slow_side_leaves_only_if_another_is_clearly_faster() {
 #[test]
 fn a_drain_that_slows_the_other_side_is_not_repeated() {
     let mut shop = Shop::new(2, &TRAFFIC_ROWS);
-    shop.sides[0].latency_ms = 300;
-    for _ in 0..300 {
-        shop.sides[1].latency_ms = if shop.sides[0].shares[0] == 0 { 2000 } else { 30 };
+    (shop.sides[0].latency_ms, shop.sides[1].latency_ms, shop.sides[1].queue_ms) = (300, 30, 2000);
+    shop.wait(300).unwrap();
+    assert_eq!((shop.sides[0].returns.len(), shop.sides[1].returns.len(), shop.is_asking), (1, 0, true));
+}
+
+#[test]
+fn a_drain_that_overloads_the_other_sides_is_repeated_only_when_the_load_falls() {
+    for sides in [2, 3] {
+        let mut shop = Shop::new(sides, &TRAFFIC_ROWS);
+        shop.strike(Rush);
+        shop.strike(Errors(0, 10));
+        shop.wait(300).unwrap();
+        assert_eq!((shop.sides[0].returns.len(), shop.sides[0].shares, shop.is_asking), (1, [100; 2], true));
+        shop.strike(Calm);
+        shop.wait(MAX_HARM).unwrap();
+        assert_eq!(shop.sides[0].shares, [0; 2]);
+    }
+}
+
+/// A slow side that Baton has drained, and has returned because of `fault`.
+fn return_slow_side(fault: impl Fn(&mut Shop)) -> Shop {
+    let mut shop = Shop::new(2, &TRAFFIC_ROWS);
+    (shop.sides[0].latency_ms, shop.sides[1].latency_ms) = (300, 30);
+    shop.wait(MAX_HARM).unwrap();
+    fault(&mut shop);
+    while shop.sides[0].returns.is_empty() {
         shop.wait(1).unwrap();
     }
-    assert_eq!((shop.sides[0].returns.len(), shop.sides[1].returns.len(), shop.is_asking), (1, 0, true));
+    shop
+}
+
+#[test]
+fn slowness_that_outlasts_the_return_of_a_side_is_no_overload() {
+    for (seconds, share) in [(4, 100), (9, 0)] {
+        let mut shop = return_slow_side(|shop| shop.sides[1].latency_ms = 2000);
+        shop.wait(seconds).unwrap();
+        shop.sides[1].latency_ms = 30;
+        shop.wait(MAX_HARM).unwrap();
+        assert_eq!(shop.sides[0].shares, [share; 2], "{seconds}");
+    }
+}
+
+#[test]
+fn a_failing_canary_and_the_usual_errors_are_no_overload() {
+    let fail_canary = |shop: &mut Shop, fails: bool| {
+        let (message, successors) = Default::default();
+        let failure = fails.then_some(CanaryFailure { since_ms: 0, is_refusal: false, message, successors });
+        let result = CanaryResult { sender: "north".into(), side: REGIONS[1].into(), failure };
+        let revision = shop.state.service("shop").unwrap().1.clients().revision;
+        let news = ClientNews::Results(vec![result]);
+        shop.propose(Command::RecordClients { service: "shop".into(), revision, news });
+    };
+    let mut shop = return_slow_side(|shop| {
+        shop.strike(ErrorsEverywhere(1));
+        [false, true].into_iter().for_each(|fails| fail_canary(shop, fails));
+    });
+    fail_canary(&mut shop, false);
+    shop.wait(MAX_HARM).unwrap();
+    assert_eq!(shop.sides[0].shares, [0; 2]);
+}
+
+#[test]
+fn a_side_that_still_fails_at_one_balancer_returns_only_if_no_other_serves() {
+    let mut shop = Shop::new(2, &TRAFFIC_ROWS);
+    shop.sides[0].is_pinned = true;
+    shop.strike(Errors(0, 40));
+    shop.wait(200).unwrap();
+    assert_eq!((shop.sides[0].shares, shop.sides[0].returns.len()), ([0, 100], 0));
+    shop.strike(PowerCut(1));
+    shop.wait(MAX_HARM).unwrap();
+    assert_eq!(shop.sides[0].shares, [100; 2]);
 }
 
 #[test]

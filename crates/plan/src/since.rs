@@ -372,4 +372,8 @@ changes! {
     FOUND_GAPS = 8 => finds_gaps;
     /// The record of a side says since when it has had writes that it has not applied.
     UNAPPLIED_WRITES = 8 => times_unapplied_writes;
+    /// The pilot decides whether a drain has overloaded the other sides.
+    WEIGHED_OVERLOADS = 8 => weighs_overloads;
+    /// The requests of a drained side count for as long as any balancer sends it some.
+    PARTIAL_DRAINS = 8 => counts_partial_drains;
 }

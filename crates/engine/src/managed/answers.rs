@@ -71,7 +71,7 @@ impl SideState {
         self.unapplied_since_ms = (status.unapplied_s > 0 && rules.times_unapplied_writes())
             .then(|| self.unapplied_since_ms.unwrap_or(now.time_ms));
         if let Some(traffic) = &status.traffic {
-            self.share.note(traffic);
+            self.share.note(traffic, rules);
         }
         (self.status, self.failure) = (Some(status.clone()), None);
         (self.asked_ms, self.answered_ms) = (asked.time_ms, now.time_ms);

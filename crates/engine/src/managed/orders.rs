@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
 use crate::managed::restart::RestartStep;
+use crate::managed::share::Overload;
 
 /// An action of the pilot. Most name a side by its region.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -34,6 +35,8 @@ pub enum Order {
     Judge(String, Option<String>),
     /// Continues the restart.
     Restart(RestartStep),
+    /// Records what the last drain of a side has done to the others. Since cluster version 8.
+    Remember(String, Option<Overload>),
 }
 
 impl Order {

@@ -4,7 +4,8 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use baton_plan::stored::since_7;
+use baton_plan::since::Rules;
+use baton_plan::stored::{since_7, since_8};
 use serde::{Deserialize, Serialize};
 
 /// A side with all of its usual traffic has this share.
@@ -13,6 +14,8 @@ const MAX_COUNTS: usize = 15;
 const LOAD_ANSWERS: usize = 3;
 const MAX_LATENCY_MS: u32 = 3_600_000;
 const MAX_DRAINS: usize = 4;
+/// Errors that begin later after a drain have another cause.
+const OVERLOAD_MS: u64 = 60_000;
 
 /// What `status` says about the traffic of a side.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -47,7 +50,7 @@ pub struct Share {
     pub symptom: String,
     /// When the verdict has last changed.
     pub judged_ms: u64,
-    /// The requests and the errors of the latest answers since it was last drained.
+    /// The requests and the errors of the latest answers since it was last out at all balancers.
     pub counts: VecDeque<(u32, u32)>,
     /// How the other sides fared when the pilot had to take its last drain back.
     #[serde(with = "since_7")]
@@ -58,7 +61,7 @@ pub struct Share {
 }
 
 /// The traffic of the other sides just after a drain that has made them sick.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Overload {
     /// When the drain was taken back.
     pub at_ms: u64,
@@ -66,12 +69,20 @@ pub struct Overload {
     pub requests: u64,
     /// See `requests`.
     pub errors: u64,
+    /// They have not shown yet that they recover with the return of the side.
+    #[serde(with = "since_8")]
+    pub is_suspected: bool,
 }
 
 impl Share {
     /// Whether it should get traffic, if that is known.
     pub fn is_in(&self) -> Option<bool> {
         self.percent.map(|percent| percent > 0)
+    }
+
+    /// Whether the pilot has drained it so recently that this may have made other sides sick.
+    pub fn is_just_drained(&self, now_ms: u64) -> bool {
+        self.percent == Some(0) && self.drains_ms.back().is_some_and(|at_ms| now_ms < at_ms + OVERLOAD_MS)
     }
 
     /// The requests and the errors of these sides in their last few answers.
@@ -83,13 +94,16 @@ impl Share {
     }
 
     /// A side that is out when Baton first sees it stays out, because a person may have drained it.
-    pub(super) fn note(&mut self, traffic: &Traffic) {
+    pub(super) fn note(&mut self, traffic: &Traffic, rules: Rules) {
+        let is_out = traffic.shares.iter().all(|share| *share == 0);
         if self.percent.is_none() {
-            let is_out = traffic.shares.iter().all(|share| *share == 0);
             self.percent = Some(if is_out { 0 } else { FULL_SHARE });
             self.drained_by = is_out.then(|| "somebody".to_owned());
         }
-        self.counts.extend((self.percent != Some(0)).then_some((traffic.requests, traffic.errors)));
+        if self.percent == Some(0) && (is_out || !rules.counts_partial_drains()) {
+            return self.forget_counts();
+        }
+        self.counts.push_back((traffic.requests, traffic.errors));
         if self.counts.len() > MAX_COUNTS {
             self.counts.pop_front();
         }
@@ -104,7 +118,12 @@ impl Share {
         }
     }
 
-    pub(crate) fn set(&mut self, percent: u8, person: Option<&str>, now_ms: u64) {
+    fn forget_counts(&mut self) {
+        self.counts.clear();
+        self.busy_ms.clear();
+    }
+
+    pub(crate) fn set(&mut self, percent: u8, person: Option<&str>, now_ms: u64, rules: Rules) {
         match person {
             Some(person) => {
                 self.drained_by = (percent == 0).then(|| person.to_owned());
@@ -118,11 +137,14 @@ impl Share {
         if self.drains_ms.len() > MAX_DRAINS {
             self.drains_ms.pop_front();
         }
-        if percent == 0 {
-            self.counts.clear();
-            self.busy_ms.clear();
+        if percent == 0 && !rules.counts_partial_drains() {
+            self.forget_counts();
         }
         self.percent = Some(percent);
+    }
+
+    pub(crate) fn remember(&mut self, overload: Option<Overload>) {
+        self.overload = overload;
     }
 
     pub(crate) fn judge(&mut self, symptom: Option<&String>, now_ms: u64) {

@@ -159,7 +159,7 @@ fn share(side: Side<'_>) -> Option<Concern> {
                     let text = format!(
                         "{text}. Baton leaves it in, because the other sides could not carry this load: {harm} after its last drain. Repair it, or give them room and drain it yourself"
                     );
-                    concern(true, text, shift(side, Next::Leave))
+                    concern(!then.is_suspected, text, shift(side, Next::Leave))
                 }
                 true => {
                     let asks = side.is_sick() && !facts.service.file.is_automatic;

@@ -4,7 +4,7 @@ use std::fmt;
 
 use baton_engine::managed::{FULL_SHARE, Overload, Role, Share, Traffic};
 use baton_plan::duration;
-use baton_plan::managed::{MAX_ERRORS, MAX_LATENCY};
+use baton_plan::managed::{Job, MAX_ERRORS, MAX_LATENCY};
 
 use crate::facts::{Facts, MINUTE_MS};
 
@@ -20,6 +20,8 @@ const CONFIRM_MS: u64 = 5000;
 const BETTER_BY: u64 = 3;
 /// The other sides may have grown after this time.
 const OVERLOAD_MEMORY_MS: u64 = 60 * MINUTE_MS;
+/// An overload ends this soon after the drained side is back.
+const RECOVERY_MS: u64 = 8000;
 /// For how long a side must be healthy after its first drain within an hour, and after each further one.
 const PROBATIONS_MS: [u64; 4] = [MINUTE_MS, 5 * MINUTE_MS, 15 * MINUTE_MS, 30 * MINUTE_MS];
 
@@ -90,9 +92,21 @@ impl<'a> Side<'a> {
 
     /// Whether more of its recent requests have failed than the file allows, however few they are.
     pub(super) fn exceeds_limit(self) -> bool {
-        let ((requests, errors), side) = (self.counts(), self.facts.service.file.side(self.region));
+        self.is_too_many(self.counts())
+    }
+
+    fn is_too_many(self, (requests, errors): (u64, u64)) -> bool {
+        let side = self.facts.service.file.side(self.region);
         let limit = side.and_then(|side| side.values.get(MAX_ERRORS)?.parse().ok());
         errors * 100 > requests * limit.unwrap_or(DEFAULT_MAX_ERRORS)
+    }
+
+    fn has_many_errors(self) -> bool {
+        self.counts().1 >= MIN_ERRORS && self.exceeds_limit()
+    }
+
+    fn lasting_slowness_ms(self) -> Option<u64> {
+        self.slowness_ms(2).and(self.slowness_ms(MIN_ANSWERS)).filter(|_| self.counts().0 >= MIN_ERRORS)
     }
 
     pub(super) fn symptom(self) -> Option<Symptom<'a>> {
@@ -105,11 +119,9 @@ impl<'a> Side<'a> {
             Some(Symptom::Stopped)
         } else if let Some(why) = canary.failure_on(self.region) {
             Some(Symptom::Canary(why))
-        } else if has_errors && errors >= MIN_ERRORS && self.exceeds_limit() {
+        } else if has_errors && self.has_many_errors() {
             Some(Symptom::Errors { errors, requests })
-        } else if let Some(latency_ms) =
-            self.slowness_ms(2).and(self.slowness_ms(MIN_ANSWERS)).filter(|_| requests >= MIN_ERRORS)
-        {
+        } else if let Some(latency_ms) = self.lasting_slowness_ms() {
             Some(Symptom::Slow { latency_ms })
         } else {
             (service.is_gone(self.region) && !is_used).then_some(Symptom::Silent)
@@ -141,6 +153,10 @@ impl<'a> Side<'a> {
         !self.share.is_sick && self.role == Some(Role::Primary)
     }
 
+    pub(super) fn is_down(self) -> bool {
+        matches!(self.symptom(), Some(Symptom::Stopped | Symptom::Canary(_)))
+    }
+
     pub(super) fn is_full(self) -> bool {
         self.share.percent == Some(FULL_SHARE)
     }
@@ -156,13 +172,56 @@ impl<'a> Side<'a> {
         state.is_leaving(service, self.region) || state.is_unrepaired(service, self.region)
     }
 
-    /// Whether the pilot may give it more traffic.
+    /// Whether it is healthy, and the pilot may give it more traffic.
     pub(super) fn may_return(self) -> bool {
+        self.is_healthy() && self.is_spare()
+    }
+
+    /// Whether the pilot may give it more traffic, and it would answer at least some of that.
+    pub(super) fn is_spare(self) -> bool {
         !self.is_full()
-            && self.is_healthy()
+            && self.role == Some(Role::Primary)
+            && matches!(self.symptom(), None | Some(Symptom::Errors { .. } | Symptom::Slow { .. }))
             && self.share.drained_by.is_none()
             && !self.is_manual()
             && !self.facts.side(self.region).is_changing()
+    }
+
+    fn others(self) -> impl Iterator<Item = Side<'a>> {
+        sides(self.facts).filter(move |other| other.region != self.region)
+    }
+
+    /// The traffic of the other sides, if they fail requests or are slow soon after the drain of this one.
+    pub(super) fn suspect_overload(self) -> Option<Overload> {
+        let (Facts { state, service, .. }, at_ms) = (self.facts, self.facts.now_ms);
+        let serving = || self.others().filter(|other| service.takes_traffic(other.region));
+        let has_errors = serving().any(Side::has_many_errors);
+        let is_strained = has_errors || serving().any(|other| other.lasting_slowness_ms().is_some());
+        let (requests, errors) = Share::load(self.others().map(|other| other.share));
+        let errors = if has_errors { errors } else { 0 };
+        (state.rules().weighs_overloads() && self.share.is_just_drained(at_ms) && is_strained)
+            .then_some(Overload { at_ms, requests, errors, is_suspected: true })
+    }
+
+    /// Whether its return has ended a suspected overload. `None` until the other sides have had the time to show that.
+    pub(super) fn has_relieved_others(self) -> Option<bool> {
+        let then = self.share.overload.filter(|then| then.is_suspected)?;
+        let due_ms = then.at_ms.max(self.facts.side(self.region).changed_ms) + RECOVERY_MS;
+        let answering = || self.others().filter(|other| other.traffic.is_some());
+        let is_due = !self.facts.is_busy(self.region, Job::Admit)
+            && answering().map(|other| self.facts.side(other.region).asked_ms).min()? >= due_ms;
+        is_due.then(|| answering().any(Side::has_recovered))
+    }
+
+    /// Whether its last two answers are good. One failed request is no sign of an overload.
+    fn has_recovered(self) -> bool {
+        let latest = self.share.counts.iter().rev().take(2);
+        let (requests, errors) =
+            latest.fold((0, 0), |sum, own| (sum.0 + u64::from(own.0), sum.1 + u64::from(own.1)));
+        requests > errors
+            && self.is_full()
+            && (errors <= 1 || !self.is_too_many((requests, errors)))
+            && self.slowness_ms(2).is_none()
     }
 
     /// The result of an earlier drain, if it would make things worse again: the load has not fallen by a third, and fewer requests fail now.
@@ -195,8 +254,7 @@ impl<'a> Side<'a> {
             (Some(Symptom::Canary(_)), _) => self.facts.canary.succeeds_on(other.region),
             _ => true,
         };
-        let others = sides(self.facts).filter(|other| other.region != self.region).filter(is_better);
-        { others }.any(|other| {
+        self.others().filter(is_better).any(|other| {
             other.is_full() && other.is_healthy() && self.facts.service.takes_traffic(other.region)
         })
     }

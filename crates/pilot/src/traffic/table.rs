@@ -1,6 +1,6 @@
 //! What Baton does next for an active-active service. The first row that applies to a side decides.
 
-use baton_engine::managed::{FULL_SHARE, Order, Role};
+use baton_engine::managed::{FULL_SHARE, Order, Overload, Role};
 use baton_plan::managed::Job;
 
 use super::side::{Side, sides};
@@ -13,8 +13,9 @@ const STAGES: [u8; 3] = [10, 50, FULL_SHARE];
 const STAGE_MS: u64 = 20_000;
 
 /// The table for active-active services.
-pub const TRAFFIC_ROWS: [Row; 6] = [
+pub const TRAFFIC_ROWS: [Row; 7] = [
     Row { name: "judge the sides", rule: Rule::Service(judge) },
+    Row { name: "judge an overload", rule: Rule::Service(judge_overload) },
     Row { name: "return a side at once", rule: Rule::Service(rescue) },
     Row { name: "drain a sick side", rule: Rule::Service(drain) },
     Row { name: "return a side in stages", rule: Rule::Service(advance) },
@@ -39,12 +40,27 @@ fn judge<'a>(facts: &Facts<'a>) -> Verdict<'a> {
     if orders.is_empty() { Verdict::Pass } else { Verdict::Act(orders, Why::SymptomsChanged) }
 }
 
-/// No side with a full share serves, so clients cannot wait for a probation.
+/// A real overload ends when the drained side is back.
+fn judge_overload<'a>(facts: &Facts<'a>) -> Verdict<'a> {
+    let order = sides(facts).find_map(|side| {
+        let (is_real, then) = (side.has_relieved_others()?, side.share.overload?);
+        Some(Order::Remember(side.region.into(), is_real.then_some(Overload { is_suspected: false, ..then })))
+    });
+    order.map_or(Verdict::Pass, |order| Verdict::act(order, Why::SymptomsChanged))
+}
+
+/// No side with a full share serves, so clients cannot wait for a probation. If all those are down, a sick side is better than none.
 fn rescue<'a>(facts: &Facts<'a>) -> Verdict<'a> {
     let is_needed = sides(facts).all(|side| {
         !side.is_full() || side.is_sick() || side.role == Some(Role::Stopped) || side.is_manual()
     });
-    first(facts, Why::NoSideServes, |side| (is_needed && side.may_return()).then_some(FULL_SHARE))
+    let is_down = sides(facts).all(|side| !side.is_full() || side.is_down());
+    let spare = sides(facts).filter(|side| side.is_spare() && facts.service.runner(side.region).is_some());
+    let best = spare.filter(|side| is_down || side.is_healthy()).min_by_key(|side| side.share.is_sick);
+    let Some(side) = best.filter(|_| is_needed) else { return Verdict::Pass };
+    let suspicion = side.suspect_overload().map(|then| Order::Remember(side.region.into(), Some(then)));
+    let orders = [Order::Share(side.region.into(), FULL_SHARE)].into_iter().chain(suspicion);
+    Verdict::Act(orders.collect(), Why::NoSideServes)
 }
 
 fn drain<'a>(facts: &Facts<'a>) -> Verdict<'a> {

@@ -164,6 +164,13 @@ impl State {
                     side.share.judge(symptom.as_ref(), at.stamp.time_ms);
                 }
             }),
+            Order::Remember(region, overload) if self.rules().weighs_overloads() => {
+                self.services.change_managed(at, name, None, |record| {
+                    if let Some(side) = record.sides.get_mut(region) {
+                        side.share.remember(*overload);
+                    }
+                });
+            }
             _ => return Err(Rejection::Refused(format!("service `{name}` does not allow {order:?} now"))),
         }
         Ok(())

@@ -9,9 +9,6 @@ use crate::managed::{FULL_SHARE, Overload, Share, ShareChange, SideState, Task};
 use crate::services::managed::ManagedService;
 use crate::state::State;
 
-/// Errors that begin later after a drain have another cause.
-const OVERLOAD_MS: u64 = 60_000;
-
 impl State {
     /// Records the share, and starts the run that sets it. Without a request, the pilot wants it.
     pub(crate) fn change_share(
@@ -35,8 +32,9 @@ impl State {
             share: Some(ShareChange { percent, agent: runner.join.instance.agent.clone() }),
             ..Task::new(job, &runner.join.region, region, now_ms)
         };
-        let is_taken_back = request.is_none() && percent == FULL_SHARE && self.rules().remembers_overloads();
-        let overload = overload(&service, region, now_ms).filter(|_| is_taken_back);
+        let (is_taken_back, rules) = (request.is_none() && percent == FULL_SHARE, self.rules());
+        let overload = guess_overload(&service, region, now_ms)
+            .filter(|_| is_taken_back && rules.remembers_overloads() && !rules.weighs_overloads());
         let earlier = service
             .record
             .tasks
@@ -52,7 +50,7 @@ impl State {
         }
         self.services.change_managed(at, name, Some(&run), |record| {
             if let Some(side) = record.sides.get_mut(region) {
-                side.share.set(percent, person, now_ms);
+                side.share.set(percent, person, now_ms, rules);
                 side.share.overload = overload.or(side.share.overload);
             }
         });
@@ -60,11 +58,11 @@ impl State {
     }
 }
 
-/// The traffic of the other sides, if they serve with errors or delays soon after the pilot has drained this one.
-fn overload(service: &ManagedService<'_>, region: &str, now_ms: u64) -> Option<Overload> {
+/// What cluster version 7 takes for an overload: the other sides serve with errors or delays soon after the pilot has drained this one.
+fn guess_overload(service: &ManagedService<'_>, region: &str, now_ms: u64) -> Option<Overload> {
     let own = &service.record.sides.get(region)?.share;
     let (requests, errors) = Share::load(service.record.sides.values().map(|side| &side.share));
-    let is_recent = own.percent == Some(0) && now_ms < own.drains_ms.back()? + OVERLOAD_MS;
+    let is_recent = own.is_just_drained(now_ms);
     let is_strained =
         service.file.sides.iter().filter(|side| !side.value(MAX_LATENCY).is_empty()).any(|side| {
             service
@@ -74,7 +72,7 @@ fn overload(service: &ManagedService<'_>, region: &str, now_ms: u64) -> Option<O
                 .is_some_and(|side| side.share.is_sick && !side.share.busy_ms.is_empty())
         });
     (is_recent && (errors > 0 || is_strained) && service.keeps_traffic(|other| other == region))
-        .then_some(Overload { at_ms: now_ms, requests, errors })
+        .then_some(Overload { at_ms: now_ms, requests, errors, is_suspected: false })
 }
 
 /// The changes that a request needs. `--home` returns the sides whose regions answer.
