@@ -65,6 +65,7 @@ impl State {
         }
         self.note_gap(before, at, batch);
         self.note_leader_losses(before, batch);
+        self.note_unrecorded_time(before, batch.term);
         self.retention.advance(at.stamp.time_ms);
         self.touched.clear();
         self.agents.touched.clear();

@@ -76,7 +76,8 @@ pub fn client_news(
         // A move goes on during a pause, and its loss needs a receipt.
         let health =
             if state.managed_move(name).is_some() { judged.health_for_clients() } else { judged.health() };
-        if let Some(gap) = unseen_gap(clients, samples).filter(|_| is_informed) {
+        let gap = gap_without_quorum(clients, samples).or_else(|| unseen_gap(clients, samples));
+        if let Some(gap) = gap.filter(|_| is_informed) {
             let cause = "its canary failed while the coordinators could record nothing".to_owned();
             return Some(ClientNews::Began { last_wall_ms: Some(gap.from.wall_ms), cause });
         } else if health == Health::Down {
@@ -214,6 +215,26 @@ fn essence(result: &CanaryResult) -> impl PartialEq {
         &result.side,
         result.failure.as_ref().map(|failure| (failure.is_refusal, &failure.successors)),
     )
+}
+
+/// The first gap of any sender that has ended, has no receipt, and lies mostly in the time without a quorum.
+fn gap_without_quorum(clients: &Clients, samples: &[Sample]) -> Option<Gap> {
+    let ((from_ms, until_ms), last) = (clients.unrecorded, clients.outages.back());
+    let first_of = |sample: &Sample| {
+        let receipts = last.into_iter().flat_map(|outage| &outage.receipts);
+        let own = receipts.filter(|receipt| receipt.sender == sample.sender);
+        let ends =
+            own.map(|receipt| receipt.first.unwrap_or(receipt.last)).chain(last.and_then(|one| one.ended));
+        let known_ms = ends.map(|end| end.wall_ms.saturating_add_unsigned(SAME_MOMENT_MS)).max();
+        sample.trace.gaps().into_iter().find(|gap| {
+            let shared_ms =
+                |end: Stamp| end.wall_ms.min(until_ms).saturating_sub(gap.from.wall_ms.max(from_ms));
+            gap.ms >= MIN_UNSEEN_GAP_MS
+                && Some(gap.from.wall_ms) > known_ms
+                && gap.until.is_some_and(|end| shared_ms(end) >= (gap.ms / 2).cast_signed())
+        })
+    };
+    samples.iter().filter_map(first_of).min_by_key(|gap| gap.from.wall_ms)
 }
 
 /// A gap of all senders that has ended, and of which the log says nothing.

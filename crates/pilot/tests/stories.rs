@@ -566,6 +566,63 @@ fn an_outage_does_not_include_the_refusals_before_it() {
     }
 }
 
+/// Each sender has had a gap between two times, in seconds ago. Returns the senders with receipts, for each outage.
+fn report_gaps(world: &mut World, gaps: &[Option<(u64, u64)>]) -> Vec<Vec<String>> {
+    let began_ms = world.now().time_ms;
+    for _ in 0..4 {
+        let now = world.now();
+        let ago_ms = |seconds: u64| now.time_ms - began_ms + seconds * 1000;
+        let span = |first_ago_ms, last_ago_ms| Span {
+            first_ago_ms,
+            last_ago_ms,
+            sent_ago_ms: last_ago_ms,
+            ..Span::default()
+        };
+        let samples = Vec::from_iter(gaps.iter().enumerate().map(|(sender, gap)| {
+            let spans = match *gap {
+                Some((from, until)) => vec![span(ago_ms(from + 1), ago_ms(from)), span(ago_ms(until), 0)],
+                None => vec![span(ago_ms(15), 0)],
+            };
+            let trace = Trace { at: now, spans, ..Trace::default() };
+            Sample { sender: sender.to_string(), trace, ..Sample::default() }
+        }));
+        if let Some(news) = baton_pilot::client_news(&world.state, "shop", (&samples, true), 0, now) {
+            world.record_clients(news);
+        }
+        world.now_ms += 500;
+    }
+    let outages = world.state.service("shop").unwrap().1.clients().outages.iter();
+    outages.map(|outage| outage.receipts.iter().map(|receipt| receipt.sender.clone()).collect()).collect()
+}
+
+#[test]
+fn each_region_gets_one_receipt_for_its_gap_without_a_quorum() {
+    let cases: [(&[_], &[&[&str]]); 5] = [
+        (&[None, Some((14, 1))], &[&["1"]]),
+        (&[Some((14, 2)), None, Some((13, 1))], &[&["0", "2"]]),
+        (&[Some((14, 10)), Some((6, 1))], &[&["0", "1"]]),
+        (&[None, Some((4, 2))], &[]),
+        (&[None, Some((50, 1))], &[]),
+    ];
+    for (gaps, expected) in cases {
+        for new_leaders in 0..3 {
+            let mut world = World::new(Setting::WithCanary, &ROWS);
+            world.wait(60_000);
+            world.now_ms += 14_000;
+            (0..new_leaders).for_each(|_| assert!(world.strike(Fault::NewLeader)));
+            world.record_clients(ClientNews::Results(Vec::new()));
+            assert_eq!(report_gaps(&mut world, gaps), expected, "{gaps:?} {new_leaders}");
+        }
+    }
+}
+
+#[test]
+fn the_gap_of_one_region_is_no_outage_while_there_is_a_quorum() {
+    let mut world = World::new(Setting::WithCanary, &ROWS);
+    world.wait(60_000);
+    assert!(report_gaps(&mut world, &[None, Some((14, 1))]).is_empty());
+}
+
 #[test]
 fn a_receipt_does_not_include_the_refusals_before_its_outage() {
     let mut world = World::new(Setting::Database, &ROWS);

@@ -376,4 +376,6 @@ changes! {
     WEIGHED_OVERLOADS = 8 => weighs_overloads;
     /// The requests of a drained side count for as long as any balancer sends it some.
     PARTIAL_DRAINS = 8 => counts_partial_drains;
+    /// The record of a service with a canary has the last time without a quorum.
+    LOST_QUORUMS = 8 => notes_lost_quorums;
 }

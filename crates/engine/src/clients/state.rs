@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use baton_plan::since::Rules;
-use baton_plan::stored::since_7;
+use baton_plan::stored::{since_7, since_8};
 use serde::{Deserialize, Serialize};
 
 use crate::clients::unmeasured::Unmeasured;
@@ -19,6 +19,8 @@ const RELAPSES: usize = 3;
 const RELAPSE_MS: u64 = 120_000;
 /// The times that two reports give for one event can differ by this much.
 pub const SAME_MOMENT_MS: u64 = 1000;
+/// A quorum that is lost again this soon may not have heard all senders.
+const RECONNECT_MS: i64 = 10_000;
 const AVAILABILITY_MS: u64 = 30 * DAY_MS;
 
 /// The results of a service's canary, and its outages.
@@ -45,6 +47,9 @@ pub struct Clients {
     runs: VecDeque<EndedRun>,
     #[serde(with = "since_7")]
     unmeasured: Unmeasured,
+    /// The wall times between which the coordinators last could record nothing.
+    #[serde(with = "since_8")]
+    pub unrecorded: (i64, i64),
 }
 
 /// What the requests from one region to one side get.
@@ -257,6 +262,11 @@ impl Clients {
 
     pub(crate) fn note_measured(&mut self, is_measured: bool, now: Stamp) {
         self.unmeasured.note(is_measured, now.wall_ms);
+    }
+
+    pub(crate) fn note_unrecorded(&mut self, from_ms: i64, until_ms: i64) {
+        let goes_on = from_ms < self.unrecorded.1.saturating_add(RECONNECT_MS);
+        self.unrecorded = (if goes_on { self.unrecorded.0 } else { from_ms }, until_ms);
     }
 
     /// Begins the record, unless it has begun.

@@ -4,11 +4,27 @@ use baton_plan::automation::{Kind, NotificationEvent};
 use baton_plan::service::Service;
 
 use crate::clients::{ClientNews, Clients};
-use crate::log::{Answer, Moment, Rejection, Reply};
+use crate::log::{Answer, Moment, Rejection, Reply, Stamp};
 use crate::state::State;
 use crate::triggers::message::NotificationMessage;
 
+/// An idle leader writes an entry every five seconds.
+const MAX_IDLE_MS: i64 = 6000;
+const MAX_ELECTION_MS: i64 = 3000;
+
 impl State {
+    /// Notes the time since the entry `before`, if the coordinators cannot have had a quorum.
+    pub(crate) fn note_unrecorded_time(&mut self, before: Stamp, term: u64) {
+        let (from_ms, until_ms) = (before.wall_ms, self.stamp.wall_ms);
+        let usual_ms = if term > self.leader.term { MAX_ELECTION_MS } else { MAX_IDLE_MS };
+        if self.rules().notes_lost_quorums() && until_ms.saturating_sub(from_ms) > usual_ms {
+            let watched = self.automations.services().filter(|service| service.canary.is_some());
+            for name in Vec::from_iter(watched.map(|service| service.about.name.clone())) {
+                self.services.change_clients(&name, |clients| clients.note_unrecorded(from_ms, until_ms));
+            }
+        }
+    }
+
     pub(crate) fn record_clients(
         &mut self,
         at: Moment,
