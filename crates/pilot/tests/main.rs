@@ -5,6 +5,7 @@ mod canary;
 #[path = "../../counterexamples.rs"]
 mod counterexamples;
 mod faults;
+mod files;
 mod hints;
 mod keeper;
 mod laws;

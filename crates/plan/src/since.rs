@@ -378,4 +378,6 @@ changes! {
     PARTIAL_DRAINS = 8 => counts_partial_drains;
     /// The record of a service with a canary has the last time without a quorum.
     LOST_QUORUMS = 8 => notes_lost_quorums;
+    /// The `agent` and the `host` of a side with data cannot name two hosts that have joined.
+    MATCHING_HOSTS = 8 => matches_hosts;
 }

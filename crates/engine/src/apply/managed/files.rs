@@ -113,6 +113,9 @@ impl State {
         if self.rules().owns_servers() {
             self.require_own_servers(new)?;
         }
+        if let Some(file) = new.managed.as_deref().filter(|_| self.rules().matches_hosts()) {
+            self.require_matching_hosts(name, file)?;
+        }
         let refuse = |why: String| Err(Rejection::Refused(why));
         let old = self.service(name).map(|(old, _)| old);
         let is_own = |plan: &Plan| {

@@ -1,5 +1,7 @@
 //! A side with data has one host, which is known by the journal of its agent.
 
+use std::net::IpAddr;
+
 use baton_lease::KeeperId;
 use baton_plan::managed::{Managed, ManagedSide};
 use baton_plan::shell::quoted;
@@ -68,6 +70,26 @@ impl State {
                 .services
                 .lease((name, &side.region))
                 .is_some_and(|(lease, own)| lease.permit().is_some_and(|permit| permit.holder != own))
+    }
+
+    /// Refuses a new side whose agent would operate one server, while clients and copies use another.
+    pub(super) fn require_matching_hosts(&self, name: &str, new: &Managed) -> Result<(), Rejection> {
+        let (hosts, old) = (&self.access.hosts.by_name, self.records().managed(name));
+        for side in new.sides.iter().filter(|_| new.has_data()) {
+            let (ManagedSide { region, agent, .. }, address) = (side, side.value("host"));
+            let known = old.as_ref().and_then(|old| old.file.side(region));
+            if known.is_none_or(|known| known.agent != *agent || known.value("host") != address)
+                && !address.parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
+                && let Some(own) = hosts.get(agent).filter(|own| own.address != address)
+                && let Some((other, _)) = hosts.iter().find(|(_, other)| other.address == address)
+            {
+                return Err(Rejection::Refused(format!(
+                    "the side of `{name}` in {region} has the agent of {agent}, but the address of {other}; write `host: {}`, or name another agent",
+                    own.address
+                )));
+            }
+        }
+        Ok(())
     }
 
     /// Refuses a file that moves a side away from a keeper which would go on speaking for it.
