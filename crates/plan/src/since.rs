@@ -380,4 +380,6 @@ changes! {
     LOST_QUORUMS = 8 => notes_lost_quorums;
     /// The `agent` and the `host` of a side with data cannot name two hosts that have joined.
     MATCHING_HOSTS = 8 => matches_hosts;
+    /// A file cannot remove the only copy that could take over, unless it adds another or the service is paused.
+    KEPT_COPIES = 8 => keeps_last_copy;
 }

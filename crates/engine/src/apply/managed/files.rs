@@ -47,6 +47,25 @@ fn require_maintained_side(service: &ManagedService<'_>, new: Option<&Managed>) 
     }
 }
 
+/// Refuses to remove the copies that follow, and to keep only those that do not. A new side may replace them.
+fn require_last_copy(service: &ManagedService<'_>, new: &Managed) -> Result<(), Rejection> {
+    let is_usable = |side: &&ManagedSide| side.may_take_over && service.follows(&side.region);
+    let is_new = |side: &ManagedSide| service.file.side(&side.region).is_none();
+    let removed = service.file.sides.iter().filter(is_usable).find(|side| new.side(&side.region).is_none());
+    match removed {
+        Some(ManagedSide { region, .. })
+            if service.record.pause.is_none()
+                && !new.sides.iter().any(|side| is_usable(&side) || is_new(side)) =>
+        {
+            Err(Rejection::Refused(format!(
+                "the file removes {region}, and leaves `{}` no copy that could take over; wait until another one follows, or run `baton service pause {0}` first",
+                service.name
+            )))
+        }
+        _ => Ok(()),
+    }
+}
+
 impl State {
     /// The managed service for which a plan was generated.
     pub fn owner_of_plan(&self, plan: &str) -> Option<&str> {
@@ -166,6 +185,9 @@ impl State {
             ));
         }
         require_maintained_side(&service, new.managed.as_deref())?;
+        if let Some(new) = new.managed.as_deref().filter(|_| self.rules().keeps_last_copy()) {
+            require_last_copy(&service, new)?;
+        }
         if Topology::of(new).is_some_and(|new| {
             (new == Topology::ActiveActive) != (service.topology == Topology::ActiveActive)
         }) {
