@@ -155,3 +155,13 @@ fn a_canceled_restart_brings_its_side_back() {
     world.wait(60_000);
     assert_eq!((world.whole(), maintained(&world)), (Some(0), vec![0, 1]));
 }
+
+#[test]
+fn a_side_that_is_added_meanwhile_gets_its_turn() {
+    let mut world = begin(Setting::Three, Fault::Remove(2));
+    world.wait(20_000);
+    assert!(world.strike(Fault::Maintain));
+    world.wait(1000);
+    world.add_sides();
+    assert_eq!((finish(&mut world).0, maintained(&world)), (RestartEnd::Succeeded, vec![1; 3]));
+}

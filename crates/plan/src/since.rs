@@ -382,4 +382,6 @@ changes! {
     MATCHING_HOSTS = 8 => matches_hosts;
     /// A file cannot remove the only copy that could take over, unless it adds another or the service is paused.
     KEPT_COPIES = 8 => keeps_last_copy;
+    /// A side that is added during a restart gets its turn.
+    ADDED_TURNS = 8 => restarts_added_sides;
 }

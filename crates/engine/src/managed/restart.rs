@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use baton_plan::managed::Verb;
+use baton_plan::managed::{Managed, Verb};
 use serde::{Deserialize, Serialize};
 
 use crate::managed::state::ManagedState;
@@ -148,6 +148,15 @@ impl ManagedState {
     pub fn is_leaving(&self, region: &str) -> bool {
         self.open_restart()
             .is_some_and(|restart| restart.phase_of(region).is_some() && !restart.is_done(region))
+    }
+
+    /// Gives the sides that a new file adds their turns, if the restart goes on or can be continued.
+    pub(crate) fn add_to_restart(&mut self, file: &Managed) {
+        if let Some(restart @ Restart { end: None | Some(RestartEnd::Stopped(_)), .. }) = &mut self.restart {
+            let regions = file.sides.iter().map(|side| &side.region);
+            let left = regions.filter(|region| !restart.is_done(region) || !self.sides.contains_key(*region));
+            restart.left = left.cloned().collect();
+        }
     }
 
     pub(crate) fn change_restart(&mut self, change: impl FnOnce(&mut Restart)) {

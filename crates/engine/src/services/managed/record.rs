@@ -73,6 +73,9 @@ impl Services {
         });
         let diverged = Vec::from_iter(diverged);
         self.change_managed(at, name, None, |managed| {
+            if rules.restarts_added_sides() {
+                managed.add_to_restart(file);
+            }
             managed.register(file, at.stamp.time_ms, rules);
             if let Some(writer) = &writer {
                 managed.set_writer(writer);
