@@ -82,12 +82,22 @@ fn choose(facts: &Facts<'_>, restart: &Restart) -> Result<RestartStep, Hindrance
         require_spare_host(facts, restart, side)?;
         return Ok(RestartStep::Choose(side.clone()));
     }
-    let successor = facts.service.likely_successor(|_| false);
-    match successor {
+    let has_failed = |region: &str| has_failed_as_primary(facts, restart, region);
+    match (facts.service.likely_successor(has_failed), facts.others().find(|region| has_failed(region))) {
         _ if !must_move => Ok(RestartStep::Pass),
-        Some(side) => Ok(RestartStep::Move(side.to_owned())),
-        None => hinder(0, "no other side may take over".to_owned()),
+        (Some(side), _) => Ok(RestartStep::Move(side.to_owned())),
+        (None, Some(side)) => {
+            hinder(0, format!("{side} has just failed as the primary, so Baton does not move there again"))
+        }
+        (None, None) => hinder(0, "no other side may take over".to_owned()),
     }
+}
+
+/// Whether a failover has left a side since the last step of the restart.
+fn has_failed_as_primary(facts: &Facts<'_>, restart: &Restart, region: &str) -> bool {
+    facts.service.record.ended.iter().map(|ended| &ended.task).any(|task| {
+        task.job == Job::Move && task.is_automatic && task.from == region && task.began_ms >= restart.since_ms
+    })
 }
 
 /// Commits and traffic must have left the side, and with `maintain` its whole host.

@@ -165,3 +165,23 @@ fn a_side_that_is_added_meanwhile_gets_its_turn() {
     world.add_sides();
     assert_eq!((finish(&mut world).0, maintained(&world)), (RestartEnd::Succeeded, vec![1; 3]));
 }
+
+#[test]
+fn it_moves_to_a_side_that_has_just_failed_only_if_a_person_continues() {
+    let mut world = begin(Setting::Database, Fault::Restart);
+    let has_run = |world: &World| !world.state.managed("shop", world.now()).unwrap().record.tasks.is_empty();
+    while !world.commits(1) || has_run(&world) {
+        world.tick();
+    }
+    assert!(world.strike(Fault::PowerOff(1)));
+    world.wait(60_000);
+    assert!(world.commits(0));
+    world.end_faults();
+    let (end, down_ms) = finish(&mut world);
+    assert!(
+        matches!(&end, RestartEnd::Stopped(why) if why.contains("has just failed")) && down_ms == 0,
+        "{end:?}"
+    );
+    assert!(world.strike(Fault::Restart));
+    assert_eq!(finish(&mut world).0, RestartEnd::Succeeded);
+}
