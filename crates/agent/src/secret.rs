@@ -15,7 +15,7 @@ use base64::engine::general_purpose::{STANDARD_NO_PAD, URL_SAFE_NO_PAD};
 use serde_json::Value;
 
 pub(crate) use sources::KnownSources;
-use spelling::MASK;
+use spelling::{MASK, MIN_MASKED_IN_WORDS};
 
 use crate::attempt::Call;
 
@@ -126,8 +126,8 @@ impl Secrets {
 
     /// [`Self::mask`] for the end of a longer text, which may begin in the middle of a secret.
     pub(crate) fn mask_tail(&self, text: &str) -> String {
-        let ends =
-            self.masked.iter().flat_map(|secret| secret.char_indices().skip(1).map(|(at, _)| &secret[at..]));
+        let long = self.masked.iter().filter(|secret| secret.len() >= MIN_MASKED_IN_WORDS);
+        let ends = long.flat_map(|secret| secret.char_indices().skip(1).map(|(at, _)| &secret[at..]));
         let begun = ends.filter(|end| text.starts_with(end)).map(str::len).max();
         match begun {
             Some(length) => format!("{MASK}{}", self.mask(&text[length..])),
@@ -268,6 +268,14 @@ mod tests {
         let (_folder, secrets) = of_file("s3cr\"et\n");
         assert_eq!(secrets.variables(), [("KEY".to_owned(), "s3cr\"et".to_owned())]);
         assert_eq!(secrets.mask("a s3cr\"et b {\"k\":\"s3cr\\\"et\"}"), "a *** b {\"k\":\"***\"}");
+    }
+
+    #[test]
+    fn other_words_do_not_spell_a_very_short_secret() {
+        let (_folder, secrets) = of_file("pw");
+        assert_eq!(secrets.mask("pw: upward pwd, ana:pw@host, pw"), "***: upward pwd, ana:***@host, ***");
+        assert_eq!(secrets.mask_tail("word"), "word");
+        assert_eq!(of_file("pass").1.mask("-ppass"), "-p***");
     }
 
     #[test]

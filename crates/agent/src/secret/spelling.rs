@@ -3,6 +3,9 @@
 /// Replaces a secret in text.
 pub(super) const MASK: &str = "***";
 
+/// Bytes. A shorter secret is masked only as a word of its own, because the gaps in other words would spell it.
+pub(super) const MIN_MASKED_IN_WORDS: usize = 4;
+
 /// Replaces the secrets, of which the first that matches counts.
 pub(super) fn mask(text: &[u8], secrets: &[String]) -> Vec<u8> {
     let mut may_begin = [false; 256];
@@ -15,7 +18,14 @@ pub(super) fn mask(text: &[u8], secrets: &[String]) -> Vec<u8> {
     let (mut masked, mut rest) = (Vec::with_capacity(text.len()), text);
     while let Some(at) = rest.iter().position(|byte| may_begin[usize::from(*byte)]) {
         masked.extend_from_slice(&rest[..at]);
-        rest = match secrets.iter().find_map(|secret| after_secret(&rest[at..], secret)) {
+        let before = &text[..text.len() - rest.len() + at];
+        let is_word =
+            |after: &&[u8]| !before.last().into_iter().chain(after.first()).any(u8::is_ascii_alphanumeric);
+        let find = |secret: &String| {
+            after_secret(&rest[at..], secret)
+                .filter(|after| secret.len() >= MIN_MASKED_IN_WORDS || is_word(after))
+        };
+        rest = match secrets.iter().find_map(find) {
             Some(after) => {
                 masked.extend_from_slice(MASK.as_bytes());
                 after
