@@ -12,7 +12,7 @@ from pathlib import Path
 from lab.client import Client
 from lab.cluster import Cluster, find_processes
 from lab.postgres import BIN, NEEDS, NEWEST_BIN, TABLE, Postgres, kit_values, make_folder, managed_spec
-from lab.system import Failure, Json, cpu_seconds, find_pids, run, wait_for
+from lab.system import Failure, Json, attempt, cpu_seconds, find_pids, run, wait_for
 from lab.world import ROOT, World, frozen, inside, mount_disk
 from trials.trial import Group, Suite
 
@@ -442,7 +442,8 @@ def deletion_that_waits(shop: Shop) -> None:
     shop.boot("west")
     shop.cluster.retry("status", "--strict")
     shop.world.kill("keeper", "west")
-    assert "has not finished" in shop.cluster.retry("service", "delete", "shop")
+    deletion = wait_for("the deletion", lambda: [done for done in [attempt(*shop.cluster.command, "service", "delete", "shop")] if not done.returncode])[0]
+    assert "has not finished" in deletion.stdout and "next: baton service set shop west inactive" in deletion.stderr, deletion
     shop.east.kill()
     shop.client.await_writes()
     shop.cluster.baton("apply", "-", text=source)

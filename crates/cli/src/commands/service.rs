@@ -166,7 +166,10 @@ async fn delete(NameArgs { name, reason, change }: NameArgs) -> Result<Exit, Fai
         has_waited = true;
         if Instant::now() >= deadline {
             for problem in &details.service.problems {
-                stderr::notice(&format!("warning: {}", problem.what), change.output.format);
+                stderr::notice(
+                    &format!("warning: {}\n  next: {}", problem.what, problem.next),
+                    change.output.format,
+                );
             }
             if change.output.format == Format::Table {
                 return output::print_text(&format!(
