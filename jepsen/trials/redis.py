@@ -327,5 +327,18 @@ def setting_is_not_in_its_file(store: Store[Redis]) -> None:
     store.await_whole()
 
 
+@group.trial(with_redis())
+def command_is_renamed_by_an_argument(store: Store[Redis]) -> None:
+    store.manage()
+    store.cluster.baton("service", "pause", "shop", "--reason", "a restart by hand")
+    store.west.by_hand("stop")
+    store.west.spawn(redis.BIN / f"{redis.BRAND}-server", store.west.config, "--rename-command", "FLUSHALL", "")
+    store.west.await_start()
+    store.cluster.baton("service", "resume", "shop")
+    store.await_problem("would start it without rename-command")
+    store.west.config.write_text(f'{store.west.config.read_text()}rename-command FLUSHALL ""\n')
+    store.await_whole()
+
+
 group.add("restart", Store.restart, with_redis())
 group.add("restart-without-files", Store.restart, with_redis("save ''"))

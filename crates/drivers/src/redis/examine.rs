@@ -23,6 +23,8 @@ const QUEUED_COMMANDS: [&[&str]; 6] = [
     &["REPLCONF"],
 ];
 const OTHER_COMMANDS: [&[&str]; 2] = [&["SAVE"], &["PSYNC", "?", "-1"]];
+/// Every supported version has these commands, and people often rename them.
+const OFTEN_RENAMED: [&str; 7] = ["FLUSHALL", "FLUSHDB", "KEYS", "DEBUG", "SHUTDOWN", "MODULE", "MONITOR"];
 
 /// A copy is compared with its primary, so this fails without one, and the earlier findings stand.
 pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
@@ -120,7 +122,7 @@ fn of_setup(side: &Side, session: &mut Session, own: &Server) -> Result<Vec<Find
                 FOLLOW_NOBODY.join(" ")
             ),
         ),
-        match findings::of_arguments(&own.settings, &side.directives) {
+        match findings::of_arguments(&own.settings, hides_commands(session)?, &side.directives) {
             Some(finding) if is_same && side.unit()?.is_none() => Some(finding),
             _ => None,
         },
@@ -129,6 +131,13 @@ fn of_setup(side: &Side, session: &mut Session, own: &Server) -> Result<Vec<Find
         }),
     ];
     Ok(findings::of_setup(&side.values, own)?.into_iter().chain(of_host.into_iter().flatten()).collect())
+}
+
+/// No setting shows a `rename-command`.
+fn hides_commands(session: &mut Session) -> Result<bool> {
+    let known: Option<Vec<Option<()>>> =
+        unless_forbidden(session.ask(&[&["COMMAND", "INFO"][..], &OFTEN_RENAMED].concat()))?;
+    Ok(known.is_some_and(|known| known.contains(&None)))
 }
 
 fn missing_commands(side: &Side, session: &mut Session) -> Result<Vec<String>> {

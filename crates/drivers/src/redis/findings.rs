@@ -84,12 +84,14 @@ pub(super) fn of_setup(values: &Values, Server { info, settings, .. }: &Server) 
 }
 
 /// A server overwrites its arguments with its title, so only a unit can start it with them again.
-pub(super) fn of_arguments(settings: &Fields, directives: &Fields) -> Option<Finding> {
+pub(super) fn of_arguments(settings: &Fields, hides_commands: bool, directives: &Fields) -> Option<Finding> {
     let is_set = |fields: &Fields, (name, default): (&str, &str)| {
         !["", default].iter().any(|plain| fields.get(name).eq_ignore_ascii_case(plain))
     };
     let lost = NEEDED_AT_START.into_iter().filter(|one| is_set(settings, *one) && !is_set(directives, *one));
-    about(Fragile, "arguments", lost.map(|(name, _)| name.to_owned()).collect(), |names| {
+    let renaming = Some("rename-command").filter(|name| hides_commands && directives.get(name).is_empty());
+    let lost = lost.map(|(name, _)| name).chain(renaming);
+    about(Fragile, "arguments", lost.map(str::to_owned).collect(), |names| {
         format!(
             "Baton would start it without {names}, which its configuration file lacks; move all of its arguments into that file, or give it a systemd unit"
         )
@@ -221,4 +223,21 @@ fn missing_users(own: &Server, primary: &Server) -> Vec<String> {
         rules.contains("on") && !present.iter().any(|(other, own)| other == name && allows_all(own))
     };
     wanted.iter().map(parse).filter(is_missing).map(|(name, _)| name).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_command_that_only_an_argument_renames_would_return_at_a_start() {
+        let file = Fields([("rename-command".to_owned(), "KEYS".to_owned())].into());
+        let objects = |(hides_commands, directives): (bool, &Fields)| {
+            of_arguments(&Fields::default(), hides_commands, directives).map(|found| found.objects.join(" "))
+        };
+        assert_eq!(
+            [(true, &Fields::default()), (true, &file), (false, &Fields::default())].map(objects),
+            [Some("rename-command".to_owned()), None, None]
+        );
+    }
 }
