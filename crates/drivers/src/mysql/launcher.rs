@@ -210,7 +210,8 @@ impl Daemon for Launcher<'_> {
     }
 
     fn log(&self) -> PathBuf {
-        self.data.join(self.options.get("log_error"))
+        let file = self.data.join(self.options.get("log_error"));
+        if file.extension().is_some() { file } else { file.with_extension("err") }
     }
 
     /// The unit of a package names no file, so the data directory of each unit's files decides.
@@ -234,16 +235,37 @@ impl Daemon for Launcher<'_> {
     }
 
     fn pick_complaint(log: &str) -> Option<&str> {
-        const STARTING: [&str; 2] = ["MY-010116", "MY-013169"];
-        let since_start =
-            log.lines().rev().take_while(|line| !STARTING.iter().any(|code| line.contains(code)));
-        since_start.filter_map(|line| Some(line.split_once("[ERROR] ")?.1)).last()
+        const STARTING: [&str; 3] = ["MY-015015", "MY-010116", "MY-013169"];
+        /// A server starts without a plugin or a certificate.
+        const HARMLESS: [&str; 3] = ["MY-010901", "MY-010736", "MY-000059"];
+        let has_code = |line: &str, codes: &[&str]| codes.iter().any(|code| line.contains(code));
+        let since_start = log.lines().rev().take_while(|line| !has_code(line, &STARTING));
+        let errors = since_start.filter_map(|line| Some(line.split_once("[ERROR] ")?.1));
+        errors.filter(|line| !has_code(line, &HARMLESS)).last()
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_complaint_is_the_first_error_that_has_ended_the_last_start() {
+        let first = "\
+0 [System] [MY-015015] [Server] MySQL Server - start.
+0 [System] [MY-010116] [Server] mysqld (mysqld 9.6.0) starting as process 21836
+0 [ERROR] [MY-010901] [Server] Can't open shared library 'nope.so'
+0 [ERROR] [MY-010736] [Server] Couldn't load plugin named 'nope.so' with soname 'nope.so'.
+0 [ERROR] [MY-000067] [Server] unknown variable 'nonsense=1'.
+0 [ERROR] [MY-010119] [Server] Aborting
+";
+        let early = "\
+0 [System] [MY-015015] [Server] MySQL Server - start.
+0 [ERROR] [MY-000077] [Server] mysqld: Error while setting value 'bad' to 'sql_mode'.
+";
+        assert!(Launcher::pick_complaint(first).unwrap().contains("nonsense"));
+        assert!(Launcher::pick_complaint(&[first, early].concat()).unwrap().contains("sql_mode"));
+    }
 
     #[test]
     fn the_marker_of_a_creation_does_not_cover_a_restored_backup() {
