@@ -280,6 +280,8 @@ def point_in_time(shop: Shop) -> None:
         (shop.west.data / "postgresql.auto.conf").write_text(settings)
         shop.west.start()
         wait_for("the end of the replay", lambda: shop.west.sql("SELECT pg_is_wal_replay_paused()") == "t")
+        preview = shop.cluster.json("service", "move", "shop", "--to", "west", "--accept-loss", "--dry-run")
+        assert [(one["status"], one["run"]) for one in preview["moves"]] == [("planned", None)], preview
         shop.cluster.baton("service", "move", "shop", "--to", "west", "--accept-loss", "--wait")
         shop.cluster.baton("service", "resume", "shop")
     shop.swap()

@@ -84,6 +84,21 @@ group.add("restarts-from-a-snapshot", restarts_with_all_of_its_data, with_redis(
 
 
 @group.trial(with_redis("save ''"))
+def loss_of_an_old_snapshot_is_shown(store: Store[Redis]) -> None:
+    store.manage()
+    store.east.ask("SAVE")
+    store.client.await_writes(10)
+    store.cluster.baton("service", "pause", "shop", "--reason", "a crash")
+    store.east.kill()
+    store.east.by_hand("start")
+    wait_for("the loss of the primary", lambda: [side for side in store.show()["sides"] if side["primary"] and side["loss_ms"]])
+    [move] = store.cluster.json("service", "move", "shop", "--to", "east", "--accept-loss", "--dry-run")["moves"]
+    assert move["status"] == "planned" and move["loss"][0]["ms"] and "shop-move" not in store.cluster.baton("run", "list"), move
+    store.cluster.baton("service", "resume", "shop")
+    store.swap()
+
+
+@group.trial(with_redis("save ''"))
 def crashes_after_an_unseen_snapshot(store: Store[Redis]) -> None:
     """The snapshot has the last position that Baton has seen. Only the copy has the later writes."""
     store.manage()

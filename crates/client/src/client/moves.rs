@@ -40,12 +40,12 @@ impl Client {
             return Err(Error::Usage("the name of a region is empty; nothing was moved".into()));
         }
         if accept_loss {
-            let ([name], Some(to), None, None, false, false) = (&services[..], to, from, mode, home, dry_run)
-            else {
-                let usage = "a loss is accepted for one service and the region that takes over, and takes no other option";
+            let ([name], Some(to), None, None, false) = (&services[..], to, from, mode, home) else {
+                let usage = "a loss is accepted for one service and the region that takes over, and takes no other option than a dry run";
                 return Err(Error::Usage(format!("{usage}; nothing was moved")));
             };
-            let answer = self.steer_service(name, "accept_loss", &to, "", origin).await?;
+            let wish = if dry_run { "preview_loss" } else { "accept_loss" };
+            let answer = self.steer_service(name, wish, &to, "", origin).await?;
             return Ok(convert::view(answer.moves.unwrap_or_default()));
         }
         let [from, to, mode] = [from, to, mode.map(|mode| mode.to_string())].map(Option::unwrap_or_default);

@@ -39,7 +39,7 @@ pub(crate) struct MoveArgs {
     #[arg(long, value_parser = ["graceful", "ungraceful"])]
     mode: Option<String>,
     /// Make that region the primary of a managed service, whatever writes it lacks
-    #[arg(long, requires = "to", conflicts_with_all = ["from", "mode", "dry_run"])]
+    #[arg(long, requires = "to", conflicts_with_all = ["from", "mode"])]
     accept_loss: bool,
     /// Print the order, the forecast and the loss of each service, and change nothing
     #[arg(long, conflicts_with = "wait")]

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use baton_api::{SteerServiceRequest, SteerServiceResponse};
+use baton_engine::command::MoveResult;
 use baton_engine::managed::Wish;
-use baton_engine::{Answer, Command, State};
+use baton_engine::{Answer, Batch, Command, State};
 use baton_identity::accept::Caller;
 use baton_lease::{Grant, Ports};
 use baton_plan::since;
@@ -13,6 +14,8 @@ use tokio::time::{Instant, sleep};
 use tonic::Status;
 
 use super::{Handled, OperatorService, without_roles};
+use crate::blocking::in_place;
+use crate::grpc::convert;
 use crate::leader::keepers;
 use crate::leader::term::LeaderTerm;
 
@@ -31,6 +34,7 @@ impl OperatorService {
         self.require_version(since::MANAGED_SERVICES, refusal)?;
         let SteerServiceRequest { request_id, operator, name, wish, region, reason } = request;
         let region = region.trim().to_lowercase();
+        let is_preview = wish == "preview_loss";
         let wish = match wish.as_str() {
             "pause" => Wish::Pause,
             "resume" => Wish::Resume,
@@ -41,22 +45,24 @@ impl OperatorService {
                 return Err(Status::invalid_argument("a decision needs a reason; give it with `--reason`"));
             }
             "discard" => Wish::Discard(region),
-            "accept_loss" => Wish::AcceptLoss(region),
+            "accept_loss" | "preview_loss" => Wish::AcceptLoss(region),
             _ => {
                 return Err(Status::invalid_argument(
-                    "the wish must be `pause`, `resume`, `restart`, `maintain`, `cancel_restart`, `discard` or `accept_loss`",
+                    "the wish must be `pause`, `resume`, `restart`, `maintain`, `cancel_restart`, `discard`, `accept_loss` or `preview_loss`",
                 ));
             }
         };
         self.require_version(wish.version(), "this cluster restarts no services yet: upgrade all members, then run `baton cluster upgrade finalize`")?;
         self.require_role(caller, "operator", Some(&self.cluster.read(|state| state.move_plan_of(&name))))?;
         let salt = random_id().map_err(|error| Status::internal(error.to_string()))?;
+        let request_id = if is_preview { salt.clone() } else { request_id };
         let (request, is_pause) = (without_roles(request_id, operator), wish == Wish::Pause);
         if is_pause {
             self.require_holder(&term, &name, "paused").await?;
         }
+        let command = Command::Wish { request, service: name.clone(), wish, reason, salt };
         let (revision, answer) =
-            self.propose(Command::Wish { request, service: name.clone(), wish, reason, salt }).await?;
+            if is_preview { self.preview_wish(command).await? } else { self.propose(command).await? };
         let mut response = SteerServiceResponse { revision, ..SteerServiceResponse::default() };
         if let Answer::Moves(moves) = answer {
             response.moves = Some(self.move_list(moves.iter().map(|one| self.view_move(one)), revision)?);
@@ -70,6 +76,23 @@ impl OperatorService {
             sleep(POLL_INTERVAL).await;
         }
         Ok(response)
+    }
+
+    /// Applies the command to a copy of the state.
+    async fn preview_wish(&self, command: Command) -> Handled<(u64, Answer)> {
+        command.check_size().map_err(convert::rejected)?;
+        self.linearize().await?;
+        let (revision, mut state) = self.cluster.machine().copy();
+        let batch = Batch { stamp: state.stamp, term: state.leader.term, commands: vec![command] };
+        match in_place(|| state.apply(revision + 1, &batch).pop()).transpose().map_err(convert::rejected)? {
+            Some(Answer::Moves(mut moves)) => {
+                for one in moves.iter_mut().filter(|one| matches!(one.result, MoveResult::Run(_))) {
+                    one.result = MoveResult::Planned;
+                }
+                Ok((revision, Answer::Moves(moves)))
+            }
+            _ => Err(Status::internal("the engine returned no moves")),
+        }
     }
 
     /// A keeper that has just died cannot learn of a pause or a deletion. Its lease would run out, and nothing would fail over.

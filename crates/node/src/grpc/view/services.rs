@@ -133,7 +133,13 @@ fn side(service: &ManagedService<'_>, side: &ManagedSide) -> api::ManagedSideVie
             .file
             .has_data()
             .then(|| keeper.map_or(service.is_open(region), |keeper| keeper.is_open)),
-        loss_ms: service.loss_ms(region).filter(|_| service.writer() != Some(region)),
+        loss_ms: match service.writer() == Some(region) {
+            // A primary that has restarted with older data can be promoted in place.
+            true => service
+                .promotion_loss_ms(region)
+                .filter(|ms| *ms > 0 && service.role(region) != Some(Role::Primary)),
+            false => service.loss_ms(region),
+        },
         behind_ms: service.record.behind_ms(region).filter(|_| service.follows(region)),
         share: share.and_then(|share| share.percent).map(u32::from),
         drained_by: share.and_then(|share| share.drained_by.clone()).unwrap_or_default(),
