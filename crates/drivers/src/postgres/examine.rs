@@ -9,6 +9,7 @@ use anyhow::{Result, ensure};
 use baton_plan::finding::{Finding, FindingKind, IS_NEW};
 use rustix::fs::{Access, access};
 use rustix::io::Errno;
+use rustix::process::Signal;
 
 use super::compare::{self, library_files};
 use super::conninfo::{Conninfo, PASSFILE, write_passfile};
@@ -142,8 +143,13 @@ fn of_archive(side: &Side, session: &Session, own: &Server) -> Result<Vec<Findin
 /// No restore reads such a file, and the first segment of the new timeline has its content.
 fn skip_partial(side: &Side, file: &str) -> bool {
     let mark = |state: &str| side.file(&format!("pg_wal/archive_status/{file}.{state}"));
-    file.ends_with(".partial")
-        && (std::fs::rename(mark("ready"), mark("done")).is_ok() || !mark("ready").exists())
+    let is_skipped = file.ends_with(".partial")
+        && (std::fs::rename(mark("ready"), mark("done")).is_ok() || !mark("ready").exists());
+    // After its failures, the archiver would sleep for a minute.
+    if is_skipped && let Some(archiver) = side.process(&["archiver", "failed"]) {
+        archiver.signal(Signal::USR1);
+    }
+    is_skipped
 }
 
 /// A lost primary that was promoted from the same data has archived files with the same names.
