@@ -8,6 +8,7 @@
 //! | `progress` | how far a long verb has come |
 //! | `history` | the positions of the writer, and what a copy would lose |
 //! | `fallback` | what a side would lose that has not followed the new writer yet |
+//! | `succession` | the phases of a change of the primary |
 //! | `rescue` | the transfers of the writer's log to a copy |
 //! | `restart` | how far the restart of all sides has come |
 //! | `state` | the record of one service |
@@ -31,6 +32,7 @@ mod restart;
 mod share;
 mod state;
 mod status;
+mod succession;
 mod topology;
 
 pub(crate) use answers::Surroundings;
@@ -47,4 +49,5 @@ pub use share::{FULL_SHARE, Overload, Share, Traffic};
 pub(crate) use state::{Acceptance, ShareChange};
 pub use state::{EndedTask, Examination, ManagedState, Pause, Relation, SideState, StatusFailure, Task};
 pub use status::{Commits, Rescuable, Role, Status};
+pub use succession::{Clearance, Succession};
 pub use topology::Topology;

@@ -401,6 +401,17 @@ impl Lease {
         }
     }
 
+    /// Gives the permit a new number, so that the keeper of a side must confirm it once more. A permit that is ending stays as it is.
+    pub fn reconfirm(&mut self, side: Side, now_ms: u64) {
+        let is_settled = |permit: &Permit| {
+            permit.grants(side) || permit.grant == Grant::Revoked && self.sides[permit.holder].has_ended
+        };
+        if self.permit().is_some_and(is_settled) && self.has_confirmed(side) {
+            self.issue(|_| ());
+            self.advance(now_ms);
+        }
+    }
+
     /// Takes a person's word that a side is off. It ends a permit only if nothing else can.
     pub fn declare_off(&mut self, side: Side, now_ms: u64) {
         self.sides[side].is_declared_off = true;

@@ -6,13 +6,13 @@
 //! |---|---|
 //! | What does Baton do next? | `table`; `verdict` has the reasons |
 //! | Does the writer serve? | `condition` |
-//! | Which side could take over, or why can none? | `takeover` |
+//! | Does Baton wait, rescue, promote or ask? | `succession` |
+//! | Which side is the best candidate, or why does none qualify? | `candidates` |
 //! | What is known of the sides, of the runs, and of the services that it needs? | `facts`, `runs`, `needs` |
 //! | How healthy is a service? What do the results of its canary mean? | `health`, `canary` |
 //! | Who sends the canary? When does an outage begin and end? | `clients` |
 //! | What is wrong, and when does that call a person? | `problems`; `handwritten` for services with plans of their own |
 //! | When is `examine` asked? What do its findings mean for the health? | `examination` |
-//! | When does a copy get the log from the writer's disk? | `rescue` |
 //! | Which side does a restart take next? When does it stop? | `restart` |
 //! | When does a pooler hold its clients? | `poolers` |
 //! | What can a person do now? Is waiting better? | `offers` |
@@ -21,6 +21,7 @@
 //! | How often is `status` asked? When is the permit timed? | `watch` |
 
 mod canary;
+mod candidates;
 mod clients;
 mod concern;
 mod condition;
@@ -32,11 +33,10 @@ mod needs;
 mod offers;
 mod poolers;
 mod problems;
-mod rescue;
 mod restart;
 mod runs;
+mod succession;
 mod table;
-mod takeover;
 mod traffic;
 mod verdict;
 mod watch;
@@ -53,8 +53,8 @@ use crate::facts::Facts;
 use crate::health::Judged;
 pub use crate::offers::offers;
 pub use crate::poolers::{PoolerOrder, pooler_order};
-pub use crate::rescue::{copy_to_rescue, due_transfer};
 pub use crate::restart::describe_restart;
+pub use crate::succession::{due_transfer, replica_to_rescue};
 pub use crate::table::{ROWS, Row};
 pub use crate::traffic::{TRAFFIC_ROWS, risks_of_draining};
 pub use crate::watch::{can_take_over, due_sides};

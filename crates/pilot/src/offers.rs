@@ -4,8 +4,9 @@ use baton_engine::managed::{FULL_SHARE, Health, Next, Share, Topology};
 use baton_engine::services::Obstacle;
 use baton_engine::{Stamp, State};
 
+use crate::candidates::Takeover;
 use crate::facts::Facts;
-use crate::takeover::Takeover;
+use crate::succession::{Choice, choose};
 use crate::verdict::{Ruling, Why};
 
 /// The steps that make sense for a managed service now, the least dangerous first.
@@ -58,6 +59,9 @@ fn sacrifices<'a>(facts: &Facts<'a>) -> Vec<Next<'a>> {
     if facts.condition.serves() == Some(true) {
         return all;
     }
+    if choose(facts) == Some(Choice::Wait(Why::OldSnapshot)) {
+        all.push(Next::AcceptLoss(service.name, facts.writer));
+    }
     let obstructed = facts.others().filter(|region| service.obstacle(region).is_some());
     for region in obstructed.chain(facts.has_lost_data().then_some(facts.writer)) {
         let next = service.remedy(region, facts.obstacle_for_person(region));
@@ -80,7 +84,7 @@ pub(crate) fn is_helping(facts: &Facts<'_>, rulings: &[Ruling<'_>]) -> bool {
     let record = facts.service.record;
     let streak =
         record.ended.back().map(|last| facts.streak(last.task.job, &last.task.side)).unwrap_or_default();
-    if matches!(streak[..], [last, before, ..] if last.failure.is_some() && before.failure.is_some()) {
+    if matches!(streak[..], [last, before, ..] if last.has_failed() && before.has_failed()) {
         return false;
     }
     !record.tasks.is_empty()
@@ -88,7 +92,11 @@ pub(crate) fn is_helping(facts: &Facts<'_>, rulings: &[Ruling<'_>]) -> bool {
             && record.health == Health::Degraded
             && crate::table::hold(facts).is_none()
         || rulings.iter().any(|ruling| match ruling.why {
-            Why::Paused | Why::StateUnconfirmed | Why::AutomationOff | Why::WriterUnknown => false,
+            Why::Paused
+            | Why::StateUnconfirmed
+            | Why::AutomationOff
+            | Why::WriterUnknown
+            | Why::OldSnapshot => false,
             Why::MayReturn | Why::PromotionUnsettled => facts.side(facts.writer).failure.is_none(),
             Why::Takeover(Takeover::Obstructed(side, Obstacle::NoAnswer)) => {
                 facts.side(side).failure.is_none()

@@ -111,6 +111,7 @@ fn of_pause(facts: &Facts<'_>, Pause { operator, reason, .. }: &Pause) -> Vec<Co
         Condition::Open(_) => String::new(),
     };
     all.push(concern(false, format!("{operator} has paused {name}{reason}{outage}"), Next::Resume(name)));
+    all.extend(risks::unrouted(facts).filter(|_| facts.condition.is_open()));
     all.extend(restart::concern_of(facts).filter(|one| !one.needs_person));
     all.extend(of_sides(facts, facts.others(), own_commits));
     all

@@ -79,7 +79,15 @@ impl<'a> Facts<'a> {
     }
 
     pub(crate) fn has_just_failed(&self, job: Job, region: &str) -> bool {
-        self.streak(job, region).first().is_some_and(|last| last.failure.is_some())
+        self.streak(job, region).first().is_some_and(|last| last.has_failed())
+    }
+
+    /// The first failure is a fact about one process of the server, so a restart gives it another try.
+    pub(crate) fn has_failed_promotion(&self, region: &str) -> bool {
+        match self.streak(Job::Move, region)[..] {
+            [only] => only.has_failed() && self.side(region).restarted_ms <= only.task.began_ms,
+            _ => self.has_just_failed(Job::Move, region),
+        }
     }
 
     /// Whether Baton has brought a copy up twice in a row. That is forgotten like any repetition.

@@ -1,7 +1,7 @@
 //! What Baton does next. For the service, the first row that applies decides. For each other side, so does the first of its rows.
 
+mod primary;
 mod sides;
-mod writer;
 
 use baton_engine::managed::{Commits, Order};
 use baton_lease::Ports;
@@ -30,21 +30,18 @@ pub(crate) enum Rule {
 }
 
 /// The table.
-pub const ROWS: [Row; 21] = [
-    Row { name: "find the first writer", rule: Rule::Service(writer::find_writer) },
-    Row { name: "keep a writer that is back", rule: Rule::Service(writer::keep_writer) },
-    Row { name: "choose a better successor", rule: Rule::Service(writer::change_successor) },
-    Row { name: "end a promotion that stands still", rule: Rule::Service(writer::end_promotion) },
-    Row { name: "stop a fenced writer", rule: Rule::Service(writer::stop_writer) },
-    Row { name: "wait for a move", rule: Rule::Service(writer::await_move) },
-    Row { name: "close a writer that has lost data", rule: Rule::Service(writer::close_damaged_writer) },
-    Row { name: "stay beside another service", rule: Rule::Service(writer::stay_beside) },
-    Row { name: "bring the writer back", rule: Rule::Service(writer::restore_writer) },
-    Row { name: "wait for a writer that starts", rule: Rule::Service(writer::await_writer) },
-    Row { name: "commit alone", rule: Rule::Service(writer::commit_alone) },
-    Row { name: "fail over", rule: Rule::Service(writer::fail_over) },
-    Row { name: "route clients", rule: Rule::Service(writer::route) },
-    Row { name: "commit together", rule: Rule::Service(writer::commit_together) },
+pub const ROWS: [Row; 18] = [
+    Row { name: "find the first primary", rule: Rule::Service(primary::find_primary) },
+    Row { name: "end a promotion that stands still", rule: Rule::Service(primary::end_promotion) },
+    Row { name: "stop a fenced primary", rule: Rule::Service(primary::stop_fenced_primary) },
+    Row { name: "continue a move", rule: Rule::Service(primary::continue_move) },
+    Row { name: "close a primary that has lost data", rule: Rule::Service(primary::close_damaged_primary) },
+    Row { name: "stay beside another service", rule: Rule::Service(primary::stay_beside) },
+    Row { name: "bring the primary back", rule: Rule::Service(primary::restore_primary) },
+    Row { name: "commit alone", rule: Rule::Service(primary::commit_alone) },
+    Row { name: "fail over", rule: Rule::Service(primary::begin_move) },
+    Row { name: "route clients", rule: Rule::Service(primary::route) },
+    Row { name: "commit together", rule: Rule::Service(primary::commit_together) },
     Row { name: "continue a restart", rule: Rule::Service(crate::restart::row) },
     Row { name: "close a second primary", rule: Rule::Side(sides::close_primary) },
     Row { name: "stop a second primary", rule: Rule::Side(sides::stop_primary) },
@@ -70,7 +67,8 @@ pub(crate) fn consult<'a>(rows: &[Row], facts: &Facts<'a>) -> Vec<Ruling<'a>> {
     rulings.insert(0, of_service);
     if let Some(hold) = hold(facts) {
         for ruling in &mut rulings {
-            ruling.orders.retain(|order| passes_hold(facts, order));
+            let is_of_service = ruling.side.is_none();
+            ruling.orders.retain(|order| passes_hold(facts, order, is_of_service));
             // A run that has begun goes on without automation.
             if !matches!((hold, ruling.why), (Why::AutomationOff, Why::Moving(_))) {
                 ruling.why = hold;
@@ -109,10 +107,12 @@ pub(crate) fn hold(Facts { state, service, .. }: &Facts<'_>) -> Option<Why<'stat
     }
 }
 
-/// A pause leaves only the closing of a second primary. `automation off` leaves all but runs.
-fn passes_hold(Facts { state, service, writer, .. }: &Facts<'_>, order: &Order) -> bool {
+/// A pause leaves a failover that has begun, and the closing of a second primary. `automation off` also leaves all but runs.
+fn passes_hold(Facts { state, service, writer, .. }: &Facts<'_>, order: &Order, is_of_service: bool) -> bool {
     match order {
+        Order::Clear(_) => true,
         _ if service.is_being_deleted() || state.reconciliation.unconfirmed.is_some() => false,
+        _ if is_of_service && state.continues_failover(service.name, order) => true,
         Order::Close(region) if region != writer => true,
         _ => service.record.pause.is_none() && !order.starts_run(),
     }
@@ -135,7 +135,8 @@ pub(crate) fn standstill<'a>(facts: &Facts<'a>) -> Why<'a> {
         Why::CommitsBlocked
     } else if facts.is_running(writer)
         && service.is_whole(writer)
-        && let Some(other) = service.unfenced(writer)
+        && let Some(other) =
+            service.unfenced(writer).or(service.blocking_rival(writer).filter(|_| !facts.lacks_permit()))
     {
         Why::Unfenced(other)
     } else {

@@ -4,7 +4,7 @@ use std::fmt;
 
 use baton_engine::managed::Order;
 
-use crate::takeover::Takeover;
+use crate::candidates::Takeover;
 
 pub(crate) enum Verdict<'a> {
     /// The row does not apply.
@@ -43,6 +43,8 @@ pub(crate) enum Why<'a> {
     ApartFrom(&'a str),
     Stopped,
     Standby,
+    /// It has restarted from a snapshot that may lack more than the objective, and it has no replica.
+    OldSnapshot,
     Closed,
     MayReturn,
     CommitsBlocked,

@@ -38,6 +38,8 @@ pub(crate) struct Agent {
     pub(crate) is_stalled: bool,
     pub(crate) is_joined: bool,
     pub(crate) boots: u64,
+    /// It rises with each new host.
+    pub(crate) journal: u64,
     pub(crate) heard_ms: u64,
     pub(crate) attempts: Vec<Attempt>,
     /// Its journal of reported attempts.
@@ -60,7 +62,10 @@ impl Agent {
 
 impl World {
     pub(crate) fn run_agent(&mut self, side: usize) {
-        let instance = AgentInstance { agent: format!("{}-1", REGIONS[side]), incarnation: "1".into() };
+        let instance = AgentInstance {
+            agent: format!("{}-1", REGIONS[side]),
+            incarnation: self.hosts[side].agent.journal.to_string(),
+        };
         let is_heard = self.reaches_leader(side) && !self.hosts[side].agent.is_dead;
         let is_live = self.state.agents.by_name.get(&instance.agent).is_some_and(|agent| agent.live);
         if is_heard {

@@ -3,6 +3,8 @@
 use baton_engine::Command;
 use baton_engine::command::{Cause, Decision, MoveRequest};
 use baton_engine::managed::{Role, Wish};
+use baton_plan::managed::SERVER_NUMBERS;
+use baton_plan::stored::NEWEST;
 
 use crate::agent::Phase;
 use crate::server::Server;
@@ -44,6 +46,8 @@ pub(crate) enum Fault {
     StallCopies,
     DamageLog,
     PoisonLog,
+    /// The replica stores rescued log, and never applies it.
+    DropImports(usize),
     Hang(usize),
     /// A firewall blocks all clients of the side.
     Block(usize),
@@ -56,6 +60,8 @@ pub(crate) enum Fault {
     ForeignReceiver,
     /// The servers refuse the canary, and serve all other clients.
     ChangePassword,
+    /// The side of a replica gets a new host with an empty disk. Its old server lives, and goes on confirming commits.
+    ReplaceHost(usize),
     EmptyDisk(usize),
     OlderDisk(usize),
     /// The same, and its unit starts it.
@@ -121,6 +127,8 @@ impl Fault {
             Repair,
             Move,
             AcceptLoss,
+            DropImports,
+            ReplaceHost,
         ];
         of_side.into_iter().flat_map(move |fault| (0..setting.sides()).map(fault)).chain([
             NewLeader,
@@ -186,6 +194,9 @@ impl World {
             }
             StallCopies => self.others(0).for_each(|side| self.hosts[side].is_stalled = true),
             DamageLog => self.hosts[0].server.is_damaged = self.hosts[0].server.log.pop().is_some(),
+            DropImports(side) if self.hosts[side].is_stalled && crate::sample::version() == NEWEST => {
+                self.hosts[side].server.drops_imports = true
+            }
             PoisonLog => self.hosts[0].server.is_poisonous = true,
             CrashAndStick(side) if matches!(self.story[..], [] | [(_, StallCopies)]) => {
                 self.hosts[side].server.ready_ms = u64::MAX
@@ -208,6 +219,19 @@ impl World {
                 self.wait(NOTICE_MS / 2);
                 self.hosts[1].is_stalled = true;
                 self.wait(NOTICE_MS);
+            }
+            ReplaceHost(side)
+                if side > 0
+                    && crate::sample::version() == NEWEST
+                    && self.story.is_empty()
+                    && self.setting.is_synchronous() =>
+            {
+                self.hosts[side].ghost = Some(self.variable(side, SERVER_NUMBERS));
+                self.power_off(side);
+                self.wait(NOTICE_MS);
+                let host = &mut self.hosts[side];
+                (host.server, host.agent.journal) = (Server::default(), 1);
+                self.repair(side);
             }
             RestartSender => self.senders[0].restart(now_ms),
             Block(side) if !self.hosts[side].is_blocked => self.hosts[side].is_blocked = true,

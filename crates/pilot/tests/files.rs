@@ -32,11 +32,11 @@ fn a_new_side_cannot_have_the_agent_of_one_host_and_the_address_of_another() {
 
 #[test]
 fn the_only_usable_copy_is_removed_only_during_a_pause() {
-    for version in [since::KEPT_COPIES - 1, since::KEPT_COPIES] {
+    for (version, is_accepted) in [(since::KEPT_COPIES - 1, true), (since::KEPT_COPIES, false)] {
         let mut world = World::in_version(version, Setting::Three, &ROWS);
         assert!(world.strike(Fault::PowerOff(2)));
         world.wait(30_000);
-        assert_eq!(world.clone().strike(Fault::Remove(1)), version < since::KEPT_COPIES);
+        assert_eq!(world.clone().strike(Fault::Remove(1)), is_accepted);
         assert!(world.clone().strike(Fault::Remove(2)));
         assert!(world.strike(Fault::Pause));
         world.wait(5000);

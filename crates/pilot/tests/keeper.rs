@@ -4,7 +4,7 @@ use baton_lease::{Coverage, Gate, Keeper, KeeperId, Permit, Report, Status};
 
 #[derive(Clone)]
 pub(crate) struct KeeperHost {
-    id: KeeperId,
+    pub(crate) id: KeeperId,
     pub(crate) core: Keeper,
     pub(crate) runs: bool,
     pub(crate) gate: Gate,
@@ -12,8 +12,9 @@ pub(crate) struct KeeperHost {
 }
 
 impl KeeperHost {
-    pub(crate) fn new(region: &str) -> KeeperHost {
-        let id = KeeperId::new(region.into(), "journal".into(), String::new(), format!("{region}:7005"));
+    pub(crate) fn new(side: usize) -> KeeperHost {
+        let region = crate::world::REGIONS[side].into();
+        let id = KeeperId::new(region, "journal".into(), String::new(), format!("10.0.0.{side}:7005"));
         KeeperHost {
             core: Keeper::start(id.clone(), None, 0),
             id,

@@ -3,12 +3,14 @@
 use std::cmp::Reverse;
 
 use baton_engine::Command;
-use baton_engine::managed::{Order, Role, Wish};
+use baton_engine::managed::{Order, Relation, Role, Wish};
+use baton_lease::Progress;
 use baton_pilot::Decision;
+use baton_plan::managed::Job;
 
 use crate::faults::Fault;
 use crate::server::Commit;
-use crate::world::{REGIONS, Setting, TICK_MS, World, side_in};
+use crate::world::{Host, REGIONS, Setting, TICK_MS, World, side_in};
 
 /// How long a server that somebody else has made a primary may take commits, while nothing else is wrong.
 const STRAY_MS: u64 = 3000;
@@ -18,6 +20,8 @@ const RECOVERY_MS: u64 = 150_000;
 const ANSWER_MS: u64 = 70_000;
 /// Baton needs this time to hear of a writer that is back, and to keep a promotion from acting.
 const RETURN_MS: u64 = 5 * TICK_MS;
+/// An announced loss begins at most this long before the first missing write.
+const OBSERVATION_MS: u64 = 4000;
 /// A restore can need a file and the name of the primary. Each other side can need one more answer.
 const MAX_ANSWERS: usize = 2;
 
@@ -109,7 +113,13 @@ impl World {
 
     pub(crate) fn has_lost_data(&self) -> bool {
         self.has(|fault| {
-            matches!(fault, Fault::EmptyDisk(_) | Fault::OlderDisk(_) | Fault::OlderDiskAndRestart(_))
+            matches!(
+                fault,
+                Fault::ReplaceHost(_)
+                    | Fault::EmptyDisk(_)
+                    | Fault::OlderDisk(_)
+                    | Fault::OlderDiskAndRestart(_)
+            )
         })
     }
 
@@ -161,7 +171,9 @@ impl World {
             "promote" => {
                 self.require(!server.is_primary || server.is_stray, Harm::RepeatedPromotion);
                 self.require(!other_serves, Harm::TwoWriters);
-                if let [(_, Fault::Cut(0)), (back_ms, Fault::Repair(0))] = self.story[..] {
+                if let [(_, Fault::Cut(0)), (back_ms, Fault::Repair(0))]
+                | [(_, Fault::Cut(0)), (_, Fault::Pause), (back_ms, Fault::Repair(0))] = self.story[..]
+                {
                     self.require(self.now_ms < back_ms + RETURN_MS, Harm::NeedlessLoss);
                 }
                 if let [(_, Fault::Misconfigure(unfit)), (_, second)] = self.story[..]
@@ -247,7 +259,7 @@ impl World {
         let is_plain = self
             .story
             .iter()
-            .all(|(_, fault)| matches!(fault, PowerOff(0) | Cut(0) | KillKeeper(0) | SlowDown(_)));
+            .all(|(_, fault)| matches!(fault, PowerOff(0) | Cut(0) | KillKeeper(0) | SlowDown(_) | Pause));
         let best = self.others(0).min_by_key(|side| Reverse(self.hosts[*side].server.log.len()));
         best.filter(|_| {
             is_plain
@@ -273,7 +285,12 @@ impl World {
     }
 
     pub(crate) fn judge_orders(&mut self, name: &str, orders: &[Order]) {
-        self.require(!(self.is_paused(name) && orders.iter().any(Order::starts_run)), Harm::RunDuringPause);
+        let begins_work = |order: &Order| match order {
+            Order::Run(Job::Move | Job::Stop, _) => self.state.managed_move(name).is_none(),
+            Order::Run(Job::Route, side) => self.routed == Some(side_in(side)),
+            _ => order.starts_run(),
+        };
+        self.require(!(self.is_paused(name) && orders.iter().any(begins_work)), Harm::RunDuringPause);
     }
 
     /// Tries each command when it is first suggested.
@@ -287,12 +304,85 @@ impl World {
         }
     }
 
+    /// Whether Baton has all that it needs: a quorum, no pause, a finished fence, and a working side within the objective.
+    fn has_candidate(&self) -> bool {
+        let service = self.state.managed("shop", self.now()).expect("a service");
+        let is_fenced = service.lease.and_then(|lease| Some((lease, lease.permit()?.holder))).is_some_and(
+            |(lease, holder)| {
+                !self.hosts[side_in(&lease.regions()[holder])].keeper.is_open(self.now_ms)
+                    && !matches!(lease.ending(holder), Progress::Blocked(_))
+            },
+        );
+        let is_candidate = |side: usize| {
+            let Host { server, agent, keeper, finding, is_blocked, flaw, .. } = &self.hosts[side];
+            let lives = self.reaches_leader(side) && !agent.is_dead && !agent.is_stalled && keeper.runs;
+            let works = server.runs && !server.hangs && !server.is_stray && server.ready_ms <= self.now_ms;
+            let is_fit = finding.is_empty() && !is_blocked && *flaw != Some(Fault::StickPromotion(side));
+            let is_close = !self.ledger.is_beyond_objective(&server.log, self.rpo_ms());
+            lives && works && is_fit && is_close && service.can_open(REGIONS[side])
+        };
+        is_fenced && !self.is_paused("shop") && !self.hides_loss() && self.members().any(is_candidate)
+    }
+
+    /// Whether no evidence can show that a loss is within the objective.
+    fn hides_loss(&self) -> bool {
+        use Fault::*;
+        // The loss of a fallback includes the time in which the earlier primary did not start.
+        let has_stood_still = self.has(|fault| matches!(fault, CrashAndStick(_)));
+        // A silent replica may be the only one that has confirmed a commit.
+        let is_silent = |side: usize| {
+            let Host { server, agent, .. } = &self.hosts[side];
+            !self.reaches_leader(side)
+                || agent.is_dead
+                || server.hangs
+                || server.is_stray
+                || self.hosts[side].is_removed
+        };
+        self.setting == Setting::SynchronousThree && self.sides().any(is_silent)
+            || self.has(|fault| *fault == Restore)
+            || self.may_have_served_unseen()
+            || (self.setting.is_synchronous() || has_stood_still) && self.has_lost_data()
+            || self
+                .story
+                .iter()
+                .all(|(_, fault)| matches!(fault, OlderDisk(_) | OlderDiskAndRestart(_) | EmptyDisk(_)))
+            || self.has_lone_snapshot()
+    }
+
+    /// The primary was down or unheard for longer than the objective before its fence, and has not answered afterwards.
+    fn may_have_served_unseen(&self) -> bool {
+        let service = self.state.managed("shop", self.now()).expect("a service");
+        let Some((primary, (lease, side))) =
+            service.writer().and_then(|own| Some((own, service.lease_of(own)?)))
+        else {
+            return false;
+        };
+        let closed_ms = lease.closed_ms(side).unwrap_or(self.now_ms);
+        let written_ms = self.ledger.owed.last().map_or(0, |commit| commit.at_ms);
+        let own = &service.record.sides[primary];
+        let heard_ms = own.failure.as_ref().map_or(own.asked_ms, |failure| failure.since_ms - TICK_MS);
+        closed_ms + OBSERVATION_MS > written_ms.min(heard_ms) + self.rpo_ms()
+            && !self.setting.is_synchronous()
+            && (heard_ms <= closed_ms || self.has_lost_data())
+    }
+
+    fn has_lone_snapshot(&self) -> bool {
+        let service = self.state.managed("shop", self.now()).expect("a service");
+        let has_replica =
+            service.record.sides.values().any(|side| side.relation == Relation::Copy && !side.is_hidden());
+        !has_replica
+            && service.writer().is_some_and(|writer| self.hosts[side_in(writer)].server.has_restarted)
+    }
+
     /// Judges a world in which nothing changes any more, although its faults last.
     pub(crate) fn judge_rest(&mut self) {
         if let [(_, Fault::StickPromotion(1)), (_, Fault::PowerOff(0))] = self.story[..]
             && self.setting == Setting::Three
         {
             self.require(self.commits(2), Harm::Outage);
+        }
+        if self.story.len() == 2 && self.has_candidate() && self.state.rules().has_succession() {
+            self.require(self.sides().any(|side| self.commits(side)), Harm::Outage);
         }
         if let [(_, Fault::StallCopies), (_, fault)] | [(_, fault @ Fault::Hang(0))] = self.story[..]
             && (fault != Fault::Hang(0) || self.setting.has_canary())
@@ -358,7 +448,9 @@ impl World {
         let has_stray = self.has(|fault| matches!(fault, PromoteByHand(_) | OlderDiskAndRestart(_)));
         let is_restored = self.has(|fault| *fault == Restore);
         match Vec::from_iter(next.split(' '))[..] {
-            [_, "service", "move", _, "--to", region, "--accept-loss"] if has_lost_data || has_stray => {
+            [_, "service", "move", _, "--to", region, "--accept-loss"]
+                if has_lost_data || has_stray || self.has_lone_snapshot() =>
+            {
                 // The person has made this side the primary.
                 self.hosts[side_in(region)].server.is_stray = false;
                 self.wish(Wish::AcceptLoss(region.into()));

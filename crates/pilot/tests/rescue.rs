@@ -7,7 +7,7 @@ use baton_plan::since;
 
 use crate::faults::Fault::{self, *};
 use crate::laws::Harm;
-use crate::sample::scaled;
+use crate::sample::{scaled, version};
 use crate::search::search_from;
 use crate::server::Commit;
 use crate::world::{Setting, World, side_in};
@@ -69,6 +69,8 @@ impl World {
         if is_poisonous {
             server.stop();
             self.ledger.poisonings += 1;
+        } else if server.drops_imports {
+            server.stored = log.len();
         } else {
             server.log = log;
         }
@@ -115,9 +117,18 @@ fn a_failover_loses_no_write_that_a_living_host_has() {
 
 #[test]
 fn a_rescue_keeps_all_laws_whatever_interrupts_it() {
-    let likeliest = [PowerOff(0), PowerOff(1), KillAgent(0), KillAgent(1), NewLeader, Supervisor(0)];
+    let likeliest = [
+        PowerOff(0),
+        PowerOff(1),
+        KillAgent(0),
+        KillAgent(1),
+        NewLeader,
+        Supervisor(0),
+        DropImports(1),
+        Pause,
+    ];
     for ((setting, fault), lag_ms) in STORIES.into_iter().zip([60_000, 10_000].into_iter().cycle()) {
-        search_from(behind(since::RESCUE, setting, lag_ms, &[fault]), scaled(Some(likeliest.into()), None));
+        search_from(behind(version(), setting, lag_ms, &[fault]), scaled(Some(likeliest.into()), None));
     }
 }
 
@@ -188,4 +199,56 @@ fn a_crash_just_after_the_promotion_of_a_restarted_primary_loses_nothing() {
     assert!(is_promoted && world.strike(Crash(0)));
     world.wait(30_000);
     assert_eq!((world.commits(0), world.ledger.lost_ms), (true, 0));
+}
+
+#[test]
+fn log_that_a_replica_never_applies_is_announced_as_lost() {
+    let play = |version| {
+        let mut world = behind(version, Setting::WithCanary, 10_000, &[DropImports(1), Break(0)]);
+        world.wait(30_000);
+        assert!(world.commits(1));
+        world.judge_progress();
+        world.ledger.harm
+    };
+    assert_eq!([since::SUCCESSION - 1, since::SUCCESSION].map(play), [Some(Harm::FalseAnnouncement), None]);
+}
+
+#[test]
+fn a_person_decides_if_such_a_replica_is_beyond_the_objective() {
+    let mut world = behind(since::SUCCESSION, Setting::Database, 60_000, &[DropImports(1), Break(0)]);
+    world.wait(90_000);
+    let question = world.decisions[0].question.as_ref().unwrap();
+    assert!(
+        question.text.contains("west could not apply that log") && question.next.ends_with("--accept-loss")
+    );
+    assert!(!world.commits(1) && world.strike(Repair(0)));
+    world.wait(40_000);
+    assert_eq!((world.commits(0), world.ledger.lost_ms), (true, 0));
+}
+
+#[test]
+fn a_pause_does_not_end_the_rescue_of_a_failover() {
+    let loses = |version| {
+        let mut world = behind(version, Setting::Database, 10_000, &[Break(0)]);
+        world.until(|world| world.state.managed_move("shop").is_some());
+        assert!(world.strike(Pause));
+        world.wait(30_000);
+        assert!(world.commits(1));
+        world.ledger.lost_ms > 0
+    };
+    assert_eq!([since::SUCCESSION - 1, since::SUCCESSION].map(loses), [true, false]);
+}
+
+#[test]
+fn a_replica_that_cannot_take_over_gives_its_log_to_one_that_can() {
+    let lost_ms = |version| {
+        let mut world = World::in_version(version, Setting::ThreeWithRescue, &ROWS);
+        world.hosts[1].is_stalled = true;
+        world.wait(10_000);
+        assert!(world.strike(KillKeeper(2)) && world.strike(PowerOff(0)));
+        world.wait(30_000);
+        assert!(world.commits(1) && world.hosts[2].server.runs);
+        world.ledger.lost_ms
+    };
+    assert!(lost_ms(since::SUCCESSION - 1) > 9000 && lost_ms(since::SUCCESSION) <= 1);
 }

@@ -8,6 +8,7 @@ use baton_plan::since;
 use crate::faults::EXAMINE_MS;
 use crate::faults::Fault::{self, *};
 use crate::laws::Harm;
+use crate::server::Commit;
 use crate::world::{Setting, TICK_MS, World};
 
 /// The story at each moment between two calls of `status`. Each fault has the milliseconds that follow it.
@@ -262,4 +263,199 @@ fn a_service_is_degraded_until_the_keeper_has_opened_its_new_replica() {
     world.tick();
     assert!(!world.hosts[0].keeper.is_open(world.now_ms));
     assert_eq!(world.decisions[0].health, Health::Degraded);
+}
+
+#[test]
+fn the_earlier_server_of_a_side_confirms_no_commit_for_the_present_one() {
+    let story = [(ReplaceHost(1), 30_000), (StallCopies, 1000), (PowerOff(0), 30_000)];
+    require_rule(since::NUMBERED_SERVERS, Setting::Synchronous, &story, Harm::FalseAnnouncement);
+}
+
+#[test]
+fn a_pause_keeps_no_primary_out_that_returns_during_its_failover() {
+    let stays = |version| {
+        let mut world = World::in_version(version, Setting::Database, &ROWS);
+        world.strike(Cut(0));
+        world.until(|world| world.state.managed_move("shop").is_some());
+        assert!(world.strike(Pause) && world.strike(Repair(0)));
+        world.wait(20_000);
+        world.commits(0)
+    };
+    assert_eq!([since::SUCCESSION - 1, since::SUCCESSION].map(stays), [false, true]);
+}
+
+#[test]
+fn a_failover_routes_its_clients_although_it_was_paused() {
+    let routes = |version| {
+        let mut world = World::in_version(version, Setting::WithApplication, &ROWS);
+        world.strike(PowerOff(0));
+        world.until(|world| world.state.managed_move("app").is_some());
+        let (request, salt) = (world.request(), String::new());
+        let wish = baton_engine::managed::Wish::Pause;
+        assert!(world.propose(Command::Wish {
+            request,
+            service: "app".into(),
+            wish,
+            reason: String::new(),
+            salt
+        }));
+        world.wait(20_000);
+        world.routed
+    };
+    assert_eq!([since::SUCCESSION - 1, since::SUCCESSION].map(routes), [Some(0), Some(1)]);
+}
+
+/// Both servers have lost writes, and the replica more than the primary.
+fn restarted_from_snapshots(version: u32) -> World {
+    let mut world = World::in_version(version, Setting::Guarded, &ROWS);
+    assert!(world.strike(Blackout(0)));
+    for (host, lost) in world.hosts.iter_mut().zip([4, 10]) {
+        host.server.log.truncate(host.server.log.len() - lost);
+    }
+    assert!(world.strike(Repair(1)));
+    world
+}
+
+#[test]
+fn the_permit_goes_to_no_keeper_that_has_died_before_a_promotion_in_place() {
+    let serves = |version| {
+        let mut world = restarted_from_snapshots(version);
+        world.until(|world| {
+            let mut next = world.clone();
+            next.wait(2 * TICK_MS);
+            next.state.managed_move("shop").is_some()
+        });
+        assert!(world.strike(KillKeeper(0)));
+        world.wait(60_000);
+        world.commits(1)
+    };
+    assert_eq!([since::SUCCESSION - 1, since::SUCCESSION].map(serves), [false, true]);
+}
+
+#[test]
+fn a_run_that_baton_has_canceled_has_not_failed() {
+    let has_failed = |version| {
+        let mut world = World::in_version(version, Setting::Database, &ROWS);
+        world.strike(Cut(0));
+        world.until(|world| world.state.managed_move("shop").is_some());
+        world.strike(Repair(0));
+        world.wait(5000);
+        let last = world.state.managed("shop", world.now()).unwrap().record.ended.back().unwrap().clone();
+        assert!(world.commits(0) && last.failure.is_some());
+        last.has_failed()
+    };
+    assert_eq!([since::SUCCESSION - 1, since::SUCCESSION].map(has_failed), [true, false]);
+}
+
+#[test]
+fn a_primary_that_was_seen_to_be_down_after_its_fence_may_be_lost_then() {
+    let serves = |version| {
+        let mut world = World::in_version(version, Setting::Database, &ROWS);
+        world.strike(CrashAndStick(0));
+        world.until(|world| world.hosts[0].agent.attempts.iter().any(|attempt| attempt.verb == "stop"));
+        world.strike(PowerOff(0));
+        world.wait(60_000);
+        world.commits(1)
+    };
+    assert_eq!([since::SUCCESSION - 1, since::SUCCESSION].map(serves), [false, true]);
+}
+
+#[test]
+fn a_primary_that_crashes_in_its_own_promotion_is_started_before_an_older_snapshot_serves() {
+    let mut world = restarted_from_snapshots(since::SUCCESSION);
+    world.until(|world| world.hosts[0].agent.attempts.iter().any(|attempt| attempt.verb == "promote"));
+    assert!(world.strike(Crash(0)));
+    world.wait(30_000);
+    assert_eq!((world.commits(0), world.ledger.harm), (true, None));
+}
+
+#[test]
+fn a_primary_that_restarts_with_older_data_is_closed_although_it_has_passed_its_old_position() {
+    let serves = |version| {
+        let mut world = World::in_version(version, Setting::Database, &ROWS);
+        let log = world.hosts[0].server.log.clone();
+        assert!(world.strike(OlderDiskAndRestart(0)));
+        let own = &mut world.hosts[0].server.log;
+        own.extend(log[own.len()..].iter().map(|commit| Commit {
+            at_ms: commit.at_ms + 1,
+            is_stray: true,
+            ..*commit
+        }));
+        world.wait(20_000);
+        [world.commits(0), world.commits(1)]
+    };
+    let versions = [since::LOG_CHECKSUMS - 1, since::LOG_CHECKSUMS];
+    assert_eq!(versions.map(serves), [[true, false], [false, true]]);
+}
+
+#[test]
+fn a_keeper_that_was_silent_when_its_side_left_the_host_no_longer_speaks_for_that_side() {
+    let is_former = |version| {
+        let mut world = World::in_version(version, Setting::Database, &ROWS);
+        world.strike(PowerOff(1));
+        world.wait(10_000);
+        let source = "{apiVersion: baton/v1, kind: Service, metadata: {name: shop}, spec: {with: {port: 7000},
+            commands: {status: [a], start: [a], stop: [a], promote: [a], follow: [a]},
+            sides: [{region: east, agent: east-1, host: 10.0.0.0}, {region: west, agent: west-2, host: 10.0.0.9}]}}";
+        let automation = baton_plan::check_automation(source, baton_plan::builtin()).unwrap().into();
+        assert!(world.propose(Command::RegisterAutomation {
+            request: world.request(),
+            automation,
+            source: source.into()
+        }));
+        [0, 1].map(|side| world.state.is_former_keeper("shop", &world.hosts[side].keeper.id))
+    };
+    assert_eq!(
+        [since::NUMBERED_SERVERS - 1, since::NUMBERED_SERVERS].map(is_former),
+        [[false, false], [false, true]]
+    );
+}
+
+#[test]
+fn a_primary_that_is_back_with_its_snapshot_from_before_its_promotion_beats_an_older_one() {
+    let stays = |version| {
+        let mut world = restarted_from_snapshots(version);
+        world.until(|world| world.hosts[0].agent.attempts.iter().any(|attempt| attempt.verb == "promote"));
+        let snapshot = world.hosts[0].server.clone();
+        world.hosts[1].server.source = None;
+        world.until(|world| world.commits(0) && world.state.managed_move("shop").is_none());
+        world.hosts[0].server = snapshot;
+        assert!(world.strike(Crash(0)));
+        world.wait(30_000);
+        assert_eq!(world.ledger.harm, None);
+        world.commits(0)
+    };
+    assert_eq!([since::SUCCESSION - 1, since::SUCCESSION].map(stays), [false, true]);
+}
+
+#[test]
+fn a_primary_whose_keeper_has_just_died_is_not_promoted_in_place() {
+    let mut world = World::new(Setting::Guarded, &ROWS);
+    assert!(world.strike(Crash(0)) && world.strike(Supervisor(0)) && world.strike(KillKeeper(0)));
+    world.wait(30_000);
+    assert_eq!((world.commits(1), world.hosts[0].server.lineage), (true, Some(0)));
+}
+
+#[test]
+fn a_primary_that_stops_before_its_own_promotion_gets_another_start() {
+    let mut world = restarted_from_snapshots(since::SUCCESSION);
+    world.until(|world| world.state.managed_move("shop").is_some());
+    assert!(world.strike(Crash(0)));
+    world.wait(30_000);
+    assert!(world.commits(0));
+}
+
+#[test]
+fn a_restart_of_the_primary_together_with_its_agent_moves_nothing() {
+    let mut world = World::new(Setting::Database, &ROWS);
+    // The last `status` has failed, as when the agent ends it.
+    for (fault, ms) in [(Hang(0), 2500), (KillAgent(0), 6000)] {
+        assert!(world.strike(fault));
+        world.wait(ms);
+    }
+    assert!(world.strike(Crash(0)));
+    world.wait(2000);
+    assert!(world.strike(Repair(0)) && world.strike(Supervisor(0)));
+    world.wait(20_000);
+    assert!(world.commits(0) && world.state.runs.keys().all(|run| !run.contains("move")));
 }

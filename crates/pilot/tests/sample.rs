@@ -10,3 +10,8 @@ pub(crate) fn second_faults<T>(all: impl IntoIterator<Item = T>, first: usize, s
     let step = scaled(step, 1);
     all.into_iter().skip(first % step).step_by(step).collect()
 }
+
+/// The cluster version of the searches. `BATON_SEARCH_VERSION` names an older one.
+pub(crate) fn version() -> u32 {
+    std::env::var("BATON_SEARCH_VERSION").map_or(baton_plan::stored::NEWEST, |text| text.parse().unwrap())
+}

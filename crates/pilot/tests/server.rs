@@ -30,6 +30,8 @@ pub(crate) struct Server {
     pub(crate) streams: bool,
     /// Its commits wait for any one of these sides.
     pub(crate) awaits: Vec<usize>,
+    /// The server numbers by which `synchronize` has named these sides.
+    pub(crate) named_by: Option<String>,
     /// Its commits wait for a receiver that is no side, and `status` takes that for a copy.
     pub(crate) has_foreign_receiver: bool,
     pub(crate) hangs: bool,
@@ -42,6 +44,9 @@ pub(crate) struct Server {
     pub(crate) is_damaged: bool,
     /// Its log crashes a copy that imports it.
     pub(crate) is_poisonous: bool,
+    /// It stores rescued log, counts that in its position, and never applies it.
+    pub(crate) drops_imports: bool,
+    pub(crate) stored: usize,
     /// It is starting until this time.
     pub(crate) ready_ms: u64,
     /// Somebody else has promoted it, or started it without its newest data.
@@ -91,12 +96,28 @@ impl Server {
         }
     }
 
+    /// The outputs with which a primary compares its log with one that was seen.
+    pub(crate) fn compare_log(&self, seen: Option<String>) -> [(String, String); 2] {
+        let checksum = |position: usize| Some(self.log.get(position.checked_sub(1)?)?.at_ms.to_string());
+        let differs = || {
+            let (position, sum) = seen.as_ref()?.split_once(':')?;
+            Some(checksum(position.parse().ok()?)? != sum)
+        };
+        [
+            ("checksum".into(), checksum(self.log.len()).unwrap_or_default()),
+            ("rewritten".into(), (differs() == Some(true)).to_string()),
+        ]
+    }
+
     /// The outputs of `status`. `reads_files`: it has a position while it is stopped.
     pub(crate) fn status(&self, now_ms: u64, reads_files: bool) -> BTreeMap<String, String> {
         let role = self.role(now_ms);
         let mut outputs = vec![("role", role.word().to_owned()), ("follows", self.streams.to_string())];
         if let Some(lineage) = self.lineage.filter(|_| role != Role::Starting && (self.runs || reads_files)) {
-            outputs.extend([("position", self.log.len().to_string()), ("lineage", lineage.to_string())]);
+            outputs.extend([
+                ("position", self.log.len().max(self.stored).to_string()),
+                ("lineage", lineage.to_string()),
+            ]);
         }
         if self.has_restarted && role == Role::Standby {
             outputs.push(("rescuable", "none".into()));

@@ -99,7 +99,7 @@ fn of_two_sides_with_older_data_the_one_with_more_is_recommended() {
 }
 
 #[test]
-fn a_primary_with_older_data_is_recommended_if_its_copy_has_even_less() {
+fn a_primary_with_older_data_is_chosen_if_its_replica_has_even_less() {
     for age_ms in [6000, 40_000] {
         let mut world = World::new(Setting::Database, &ROWS);
         world.wait(5000);
@@ -112,8 +112,10 @@ fn a_primary_with_older_data_is_recommended_if_its_copy_has_even_less() {
             host.server.log.truncate(commits);
         }
         world.wait(45_000);
-        let question = world.decisions[0].question.as_ref().expect("a question");
-        assert_eq!(question.next, "baton service move shop --to east --accept-loss", "{}", question.text);
+        let next = world.decisions[0].question.as_ref().map(|question| question.next.as_str());
+        let is_within_objective = age_ms < 30_000;
+        assert_eq!(world.commits(0), is_within_objective);
+        assert_eq!(next, (!is_within_objective).then_some("baton service move shop --to east --accept-loss"));
     }
 }
 
@@ -473,7 +475,7 @@ fn one_line_names_the_rows_that_apply_and_their_reasons() {
 
     world.strike(Fault::CrashAndRecover(0));
     world.wait(5000);
-    assert_eq!(explain(&world), "`wait for a writer that starts` waits: MayReturn");
+    assert_eq!(explain(&world), "`fail over` waits: MayReturn");
 }
 
 #[test]

@@ -12,8 +12,7 @@ use baton_engine::{Batch, Command, Stamp, State, invariants};
 use baton_lease::{Answers, Leader};
 use baton_pilot::{Decision, Row};
 use baton_plan::finding::Finding;
-use baton_plan::managed::HAS_OWN_COMMITS;
-use baton_plan::stored::NEWEST;
+use baton_plan::managed::{ANNOUNCED_POSITION, FALLS_SHORT, HAS_OWN_COMMITS, SEEN_LOG, SERVER_NUMBERS};
 
 use crate::agent::Agent;
 use crate::canary::Sender;
@@ -74,6 +73,8 @@ pub(crate) struct Host {
     pub(crate) keeper: KeeperHost,
     pub(crate) agent: Agent,
     pub(crate) has_application: bool,
+    /// Its earlier server still streams, under the name that it had with these server numbers.
+    pub(crate) ghost: Option<Option<String>>,
     /// When `maintain` has run there.
     pub(crate) maintained_ms: Vec<u64>,
 }
@@ -109,7 +110,7 @@ pub(crate) struct World {
 impl World {
     /// A service that has served for a while, unless these rows cannot get it there.
     pub(crate) fn new(setting: Setting, rows: &'static [Row]) -> World {
-        World::in_version(NEWEST, setting, rows)
+        World::in_version(crate::sample::version(), setting, rows)
     }
 
     pub(crate) fn in_version(version: u32, setting: Setting, rows: &'static [Row]) -> World {
@@ -123,9 +124,10 @@ impl World {
             flaw: None,
             finding: "",
             server: Server::first(side),
-            keeper: KeeperHost::new(REGIONS[side]),
+            keeper: KeeperHost::new(side),
             agent: Agent::default(),
             has_application: false,
+            ghost: None,
             maintained_ms: Vec::new(),
         });
         let mut world = World {
@@ -290,7 +292,18 @@ impl World {
     fn confirming(&self, side: usize) -> Option<usize> {
         let copies =
             self.hosts[side].server.awaits.iter().copied().filter(|copy| self.streams_from(*copy, side));
-        copies.min_by_key(|copy| self.hosts[*copy].is_slow)
+        copies.filter(|copy| !self.hosts[*copy].is_stalled).min_by_key(|copy| self.hosts[*copy].is_slow)
+    }
+
+    fn is_confirmed(&self, side: usize) -> bool {
+        let Server { awaits, named_by, .. } = &self.hosts[side].server;
+        let has_ghost = awaits.iter().any(|replica| self.hosts[*replica].ghost.as_ref() == Some(named_by));
+        has_ghost || self.confirming(side).is_some()
+    }
+
+    pub(crate) fn variable(&self, side: usize, name: &str) -> Option<String> {
+        let service = self.state.managed("shop", self.now())?;
+        service.variables(REGIONS[side]).find_map(|(own, value)| (own == name).then_some(value))
     }
 
     /// Whether a client that reaches a side finds a primary there.
@@ -303,11 +316,19 @@ impl World {
     }
 
     pub(crate) fn commits(&self, side: usize) -> bool {
-        self.accepts(side) && (self.hosts[side].server.awaits.is_empty() || self.confirming(side).is_some())
+        self.accepts(side) && (self.hosts[side].server.awaits.is_empty() || self.is_confirmed(side))
     }
 
     pub(crate) fn wait(&mut self, ms: u64) {
         (0..ms / TICK_MS).for_each(|_| self.tick());
+    }
+
+    pub(crate) fn until(&mut self, is_reached: impl Fn(&World) -> bool) {
+        let has_reached = (0..400).any(|_| {
+            self.tick();
+            is_reached(self)
+        });
+        assert!(has_reached, "{:#?}", self.decisions);
     }
 
     pub(crate) fn tick(&mut self) {
@@ -461,10 +482,14 @@ impl World {
         let mut outputs =
             server.status(self.now_ms, !matches!(self.setting, Setting::WithApplication | Setting::Guarded));
         if self.setting.is_synchronous() && server.role(self.now_ms) == Role::Primary {
-            let waiting = if self.confirming(side).is_some() { "synchronous" } else { "blocked" };
-            outputs.insert("commits".into(), if server.awaits.is_empty() { "alone" } else { waiting }.into());
+            let waiting = if self.is_confirmed(side) { "synchronous" } else { "blocked" };
+            let is_alone = server.awaits.is_empty() || server.named_by != self.variable(side, SERVER_NUMBERS);
+            outputs.insert("commits".into(), if is_alone { "alone" } else { waiting }.into());
             let awaited = server.awaits.iter().map(|copy| REGIONS[*copy]).filter(|_| self.hosts.len() > 2);
             outputs.insert("awaits".into(), Vec::from_iter(awaited).join(","));
+        }
+        if server.role(self.now_ms) == Role::Primary && self.setting == Setting::Database {
+            outputs.extend(server.compare_log(self.variable(side, SEEN_LOG)));
         }
         outputs.insert("listeners".into(), server.listeners.to_string());
         if server.unapplied_s > 0 {
@@ -531,8 +556,13 @@ impl World {
             "synchronize" if server.runs => {
                 server.awaits = environment["BATON_COPIES"].split_terminator(',').map(side_in).collect();
                 server.awaits.sort_unstable();
+                server.named_by = environment.get(SERVER_NUMBERS).cloned();
             }
             "promote" if server.role(now_ms) == Role::Standby => {
+                let announced = environment.get(ANNOUNCED_POSITION).map_or(0, |text| text.parse().unwrap());
+                if std::mem::take(&mut server.stored) > server.log.len() && announced > server.log.len() {
+                    return Err(FALLS_SHORT);
+                }
                 let flaw = host.flaw.take();
                 if flaw == Some(Fault::RefusePromotion(side)) || host.finding.starts_with("unfit") {
                     return Err(1);
@@ -624,17 +654,19 @@ impl World {
             keeper,
             agent,
             has_application,
+            ghost,
             maintained_ms,
         } in &self.hosts
         {
             (
                 is_slow,
                 is_stalled,
-                server.has_foreign_receiver,
+                (server.has_foreign_receiver, server.drops_imports),
                 is_removed,
                 flaw,
                 finding,
                 maintained_ms.len(),
+                ghost.is_some(),
             )
                 .hash(hasher);
             (

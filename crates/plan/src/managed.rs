@@ -36,6 +36,14 @@ pub const MAX_ERRORS: &str = "max-errors";
 pub const MAX_LATENCY: &str = "max-latency";
 /// The exit code with which `follow` refuses to discard commits.
 pub const HAS_OWN_COMMITS: i32 = 77;
+/// The variable of `promote` with the position on which the announced loss counts.
+pub const ANNOUNCED_POSITION: &str = "BATON_ANNOUNCED_POSITION";
+/// The variable of all verbs with the numbers of the servers that have replaced others, such as `west=17,far=23`.
+pub const SERVER_NUMBERS: &str = "BATON_SERVER_NUMBERS";
+/// The variable of a primary's `status` with an earlier position and the checksum that it had there, such as `1024:77`.
+pub const SEEN_LOG: &str = "BATON_SEEN_LOG";
+/// The exit code with which `promote` says that the server cannot reach that position, and is still a replica.
+pub const FALLS_SHORT: i32 = 76;
 
 /// The variable of `export` and `import` that names the file with the log.
 pub const RESCUE_FILE: &str = "BATON_RESCUE_FILE";

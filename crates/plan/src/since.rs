@@ -372,6 +372,12 @@ changes! {
     FOUND_GAPS = 8 => finds_gaps;
     /// The record of a side says since when it has had writes that it has not applied.
     UNAPPLIED_WRITES = 8 => times_unapplied_writes;
+    /// After the fence, the pilot chooses the next primary, and the guard only checks. A failover outlasts a pause, and its promotion proves its announcement.
+    SUCCESSION = 8 => has_succession;
+    /// A side that gets another host is another server. No commit that the earlier one could confirm counts for it.
+    NUMBERED_SERVERS = 8 => numbers_servers;
+    /// A primary whose log differs from the one that it has shown has lost data, whatever its position is.
+    LOG_CHECKSUMS = 8 => compares_logs;
     /// The pilot decides whether a drain has overloaded the other sides.
     WEIGHED_OVERLOADS = 8 => weighs_overloads;
     /// The requests of a drained side count for as long as any balancer sends it some.

@@ -8,4 +8,5 @@ mod orders;
 mod restarts;
 mod servers;
 pub(super) mod shares;
+mod succession;
 mod wishes;

@@ -94,6 +94,7 @@ impl State {
         if self.rules().pauses_restored_runs() && scope::step(run, &self.plans, index).undo.is_some() {
             environment.insert("BATON_JOURNALS_DIRECTION".into(), attempt.direction.word().into());
         }
+        environment.extend(self.verb_variables(run, &key.step));
         if work.idempotent
             && action != AgentAction::Noop
             && self.rules().guards_steps()

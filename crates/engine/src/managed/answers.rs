@@ -185,10 +185,11 @@ impl ManagedState {
         } else if is_unchanged
             && promotion.succeeded_ms.is_none_or(|ms| asked.time_ms > ms + PROMOTION_DELAY_MS)
         {
+            let is_disproved = has_data || promotion.falls_short;
             self.promotion = None;
             match self.sides.get_mut(region) {
                 // An older disk has no trace of a promotion either. The side stays the writer, and has lost data.
-                Some(side) if !has_data && rules.keeps_whole_losses() => side.idle = Some(asked),
+                Some(side) if !is_disproved && rules.keeps_whole_losses() => side.idle = Some(asked),
                 _ => {
                     let (writer, replaced) = promotion.replaced.map(|replaced| *replaced).unzip();
                     (self.writer, self.promotion) = (writer.or(Some(promotion.former_writer)), replaced);
@@ -224,6 +225,10 @@ impl ManagedState {
         if is_behind && status.role == Role::Primary {
             side.fork = side.fork.or(position);
         }
+        // Its new writes may have carried it past its old position, so nothing shows where the histories part.
+        if status.is_rewritten && position.is_some() && rules.compares_logs() {
+            side.fork = Some(0);
+        }
         side.is_whole = position.is_some() && !is_behind && side.fork.is_none();
         // The writer may have gone beyond its snapshot before it restarted.
         let is_newest = side.is_whole && status.restored_writes(rules) != Rescuable::None;
@@ -231,6 +236,9 @@ impl ManagedState {
         self.history.note_writer(position, asked, now);
         if status.role == Role::Primary {
             self.history.rescuable = status.rescuable;
+            if let Some(checksum) = status.checksum.filter(|_| rules.compares_logs()) {
+                self.history.checksum = Some((position, checksum));
+            }
             let waits = matches!(status.commits, Some(Commits::Synchronous | Commits::Blocked))
                 && !side.attempts.values().any(|verb| *verb == Verb::Synchronize);
             let others = || self.sides.keys().filter(|other| *other != region).cloned().collect();

@@ -141,6 +141,21 @@ impl ManagedState {
         }
     }
 
+    /// Notes that a side has another server. The earlier one may still confirm commits.
+    pub(crate) fn note_server(&mut self, region: &str, number: u64) {
+        if let Some(side) = self.sides.get_mut(region) {
+            side.server = Some(number);
+        }
+        if self.history.awaited().is_some_and(|awaited| awaited.contains(region)) {
+            self.history.note_awaited(None);
+        }
+    }
+
+    /// Whether this journal is new, and another one has had its name.
+    pub(crate) fn replaces_journal(&self, instance: &AgentInstance) -> bool {
+        !self.journals.contains(instance) && self.journals.iter().any(|own| own.agent == instance.agent)
+    }
+
     pub(crate) fn note_journal(&mut self, instance: &AgentInstance) {
         if !self.journals.contains(instance) {
             self.journals.push_back(instance.clone());
@@ -182,6 +197,8 @@ impl ManagedState {
 
     /// Makes a side the writer, because its promotion may act from now on.
     pub(crate) fn begin_promotion(&mut self, region: &str, is_accepted: bool, rules: Rules) {
+        let is_from_earlier_data =
+            rules.has_succession() && !self.has_lineage(region) && self.has_kept_data(region);
         let Some(side) = self.sides.get_mut(region) else { return };
         side.is_whole = false;
         let (lineage, position) =
@@ -192,7 +209,7 @@ impl ManagedState {
         let (former_writer, has_twin, replaced) = match self.promotion.take() {
             Some(earlier) if is_repeated => (earlier.former_writer, earlier.has_twin, earlier.replaced),
             Some(earlier) => (earlier.former_writer.clone(), true, Some(Box::new((writer, earlier)))),
-            None => (writer, !is_repeated && side.relation != Relation::Copy, None),
+            None => (writer, is_from_earlier_data || !is_repeated && side.relation != Relation::Copy, None),
         };
         self.promotion = Some(Promotion {
             former_writer,
@@ -202,8 +219,24 @@ impl ManagedState {
             is_accepted,
             has_twin: has_twin && rules.has_fallbacks(),
             replaced: replaced.filter(|_| rules.has_fallbacks()),
+            falls_short: false,
         });
         self.history.note_awaited(None);
+    }
+
+    /// Notes that a replica has refused its promotion, because it cannot apply all that it had shown.
+    pub(crate) fn note_shortfall(&mut self, region: &str) {
+        if let Some(promotion) = &mut self.promotion {
+            promotion.falls_short = true;
+        }
+        self.history.rescue.imported.remove(region);
+        self.history.rescue.unapplied.insert(region.to_owned());
+    }
+
+    pub(crate) fn change_task(&mut self, run: &str, change: impl FnOnce(&mut Task)) {
+        if let Some(task) = self.tasks.get_mut(run) {
+            change(task);
+        }
     }
 
     /// Notes that attempts have provably ended. `is_over` gets the region and the token of each.

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use baton_plan::stored::since_7;
+use baton_plan::stored::{since_7, since_8};
 use serde::{Deserialize, Serialize};
 
 use crate::log::Stamp;
@@ -36,6 +36,9 @@ pub(crate) struct History {
     /// The position of the stopped writer, while its files lack data that it had. A start may carry it past its old position at once.
     #[serde(with = "since_7")]
     pub(crate) cut: Option<u64>,
+    /// The last position of the writer that came with a checksum, and that checksum.
+    #[serde(with = "since_8")]
+    pub(crate) checksum: Option<(u64, u64)>,
 }
 
 /// By the writer's `status`, each commit after a position has waited for one of these copies.

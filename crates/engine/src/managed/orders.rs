@@ -11,6 +11,7 @@ use strum::IntoStaticStr;
 
 use crate::managed::restart::RestartStep;
 use crate::managed::share::Overload;
+use crate::managed::succession::Clearance;
 
 /// An action of the pilot. Most name a side by its region.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -35,6 +36,8 @@ pub enum Order {
     Judge(String, Option<String>),
     /// Continues the restart.
     Restart(RestartStep),
+    /// Says whether the failover under way may promote its side. Since cluster version 8.
+    Clear(Clearance),
     /// Records what the last drain of a side has done to the others. Since cluster version 8.
     Remember(String, Option<Overload>),
 }

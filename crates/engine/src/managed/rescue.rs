@@ -2,8 +2,9 @@
 //!
 //! Stored since cluster version 7: append only.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use baton_plan::stored::since_8;
 use serde::{Deserialize, Serialize};
 
 use crate::log::Stamp;
@@ -67,6 +68,9 @@ pub(crate) struct Rescue {
     pub(crate) gap: Option<u64>,
     /// The copy whose server has stopped after an import. The log may be the cause, so no copy gets more of it.
     pub(crate) victim: Option<String>,
+    /// The replicas that could not apply the log which they had. They get no more of it.
+    #[serde(with = "since_8")]
+    pub(crate) unapplied: BTreeSet<String>,
 }
 
 impl Rescue {
@@ -80,6 +84,7 @@ impl Rescue {
         let (Transfer { from, seen, .. }, result) = self.last.as_ref()?;
         let why = match (&self.victim, &result.failure) {
             (Some(victim), _) => format!("the server in {victim} has stopped after it got that log"),
+            _ if let Some(region) = self.unapplied.first() => format!("{region} could not apply that log"),
             (_, Some(why)) => why.clone(),
             _ if result.is_damaged => "that log is damaged".to_owned(),
             _ if result.end.is_some_and(|end| end < *seen) => "that log has lost its end".to_owned(),

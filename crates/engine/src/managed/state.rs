@@ -19,6 +19,7 @@ use crate::managed::progress::Progress;
 use crate::managed::restart::Restart;
 use crate::managed::share::Share;
 use crate::managed::status::Status;
+use crate::managed::succession::Clearance;
 
 /// A question that returns within this time is paged again only once that time is over.
 const PAGE_MEMORY_MS: u64 = 60_000;
@@ -120,6 +121,9 @@ pub(super) struct Promotion {
     /// The open promotion that this one replaces, with its side. It counts again if this one has no effect.
     #[serde(with = "since_7")]
     pub(super) replaced: Option<Box<(String, Promotion)>>,
+    /// `promote` has found that the server lacks data which it had shown.
+    #[serde(with = "since_8")]
+    pub(super) falls_short: bool,
 }
 
 /// One side of a managed service.
@@ -173,6 +177,12 @@ pub struct SideState {
     /// Since when all of its answers have shown writes that it has not applied.
     #[serde(with = "since_8")]
     pub unapplied_since_ms: Option<u64>,
+    /// Tells its server from those on its earlier hosts, which may still run. The first has none.
+    #[serde(with = "since_8")]
+    pub(crate) server: Option<u64>,
+    /// The journal of the keeper that has stayed on its earlier host.
+    #[serde(with = "since_8")]
+    pub(crate) former_keeper: Option<String>,
 }
 
 /// The results of `examine` on one side.
@@ -240,6 +250,12 @@ pub struct Task {
     /// A restart has started it.
     #[serde(with = "since_7")]
     pub is_for_restart: bool,
+    /// The pilot's word, if it is an automatic move.
+    #[serde(with = "since_8")]
+    pub clearance: Clearance,
+    /// Baton has canceled it for a reason other than its commands.
+    #[serde(with = "since_8")]
+    pub(crate) is_withdrawn: bool,
 }
 
 /// The share that `drain` or `admit` gives its side, and the agent that runs the command.
@@ -265,6 +281,8 @@ impl Task {
             further_losses: Vec::new(),
             rescued_bytes: 0,
             is_for_restart: false,
+            clearance: Clearance::Pending,
+            is_withdrawn: false,
         }
     }
 }
@@ -285,6 +303,13 @@ pub struct EndedTask {
     pub ended_ms: u64,
     /// Why it has not succeeded, with the last lines of its step.
     pub failure: Option<String>,
+}
+
+impl EndedTask {
+    /// Whether it has failed by itself. One that Baton has replaced, or no longer needed, has not.
+    pub fn has_failed(&self) -> bool {
+        self.failure.is_some() && !self.task.is_withdrawn
+    }
 }
 
 impl SideState {

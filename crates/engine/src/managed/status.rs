@@ -49,6 +49,12 @@ pub struct Status {
     /// A number that changes when a program on its host opens or closes a port.
     #[serde(with = "since_8")]
     pub listeners: u32,
+    /// A number that depends on the last bytes of a primary's log.
+    #[serde(with = "since_8")]
+    pub checksum: Option<u64>,
+    /// Its log has other bytes than before at a position that it had shown.
+    #[serde(with = "since_8")]
+    pub is_rewritten: bool,
 }
 
 /// How many of its acknowledged writes a primary has in a log that `export` can read.
@@ -179,6 +185,8 @@ impl Status {
             traffic: None,
             unapplied_s: get("unapplied").and_then(|text| text.parse().ok()).unwrap_or(0),
             listeners: get("listeners").and_then(|text| text.parse().ok()).unwrap_or(0),
+            checksum: get("checksum").and_then(|text| text.parse().ok()),
+            is_rewritten: flag(outputs, "rewritten"),
             warning: warning(outputs),
             rescuable: match get("rescuable") {
                 Some("most") => Rescuable::Most,

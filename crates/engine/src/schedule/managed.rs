@@ -1,6 +1,6 @@
 //! Keeps the record of a managed service in step with its runs.
 
-use baton_plan::managed::{HAS_OWN_COMMITS, Job, Verb};
+use baton_plan::managed::{FALLS_SHORT, HAS_OWN_COMMITS, Job, Verb};
 use baton_plan::plan::StepIndex;
 
 use crate::data::state::Promotion;
@@ -149,6 +149,9 @@ impl Transition<'_> {
             && attempt.is_none_or(|attempt| attempt.outcome == Some(Outcome::Failed) && !attempt.cut_short);
         let has_own_commits = task.job == Job::Follow
             && attempt.is_some_and(|attempt| attempt.exit_code == Some(HAS_OWN_COMMITS));
+        let falls_short = has_refused
+            && self.rules.has_succession()
+            && attempt.is_some_and(|attempt| attempt.exit_code == Some(FALLS_SHORT));
         let printed = attempt.map_or("", |attempt| {
             if attempt.stderr.trim().is_empty() { &attempt.stdout } else { &attempt.stderr }
         });
@@ -185,6 +188,8 @@ impl Transition<'_> {
         let failure = has_failed.then_some(why);
         if has_own_commits {
             self.change_managed(&name, |record| record.note_own_commits(&task.side));
+        } else if falls_short {
+            self.change_managed(&name, |record| record.note_shortfall(&task.side));
         }
         if let Some(loss_ms) =
             task.loss_ms.filter(|loss_ms| !has_refused && (task.from != task.side || *loss_ms != Some(0)))

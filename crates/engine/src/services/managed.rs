@@ -13,7 +13,7 @@ mod traffic;
 
 use baton_lease::Lease;
 use baton_plan::canary::Canary;
-use baton_plan::managed::{Job, Managed};
+use baton_plan::managed::{Job, Managed, SEEN_LOG, SERVER_NUMBERS};
 use baton_plan::since::Rules;
 
 pub use self::obstacle::Obstacle;
@@ -227,6 +227,30 @@ impl<'a> ManagedService<'a> {
             None => side.status.as_ref().map(|status| status.role),
         };
         role.map(|role| if role == Role::Stopped && side.is_changing() { Role::Starting } else { role })
+    }
+
+    /// The variables that the verbs of a side get from the record.
+    pub fn variables(&self, region: &str) -> impl Iterator<Item = (String, String)> {
+        // A file that names its driver was applied after the agents had learned the numbers.
+        let sides = self.record.sides.iter().filter(|_| self.file.driver.is_some());
+        let numbers =
+            Vec::from_iter(sides.filter_map(|(region, side)| Some(format!("{region}={}", side.server?))));
+        let seen = self
+            .record
+            .history
+            .checksum
+            .filter(|_| self.writer() == Some(region) && !self.record.is_promoting());
+        [
+            (SERVER_NUMBERS, Some(numbers.join(",")).filter(|text| !text.is_empty())),
+            (SEEN_LOG, seen.map(|(position, checksum)| format!("{position}:{checksum}"))),
+        ]
+        .into_iter()
+        .filter_map(|(name, value)| Some((name.to_owned(), value?)))
+    }
+
+    /// Whether the host of a side is heard, and its role is not known.
+    pub fn is_about_to_answer(&self, region: &str) -> bool {
+        self.has_agent(region) && self.has_keeper(region) && self.role(region).is_none()
     }
 
     /// Whether a side is the writer, and its present answer has all data that was ever seen.

@@ -2,7 +2,7 @@
 
 use baton_engine::Command;
 use baton_engine::clients::ClientNews;
-use baton_engine::managed::{Order, Role, Status, Wish};
+use baton_engine::managed::{Clearance, Order, Role, Status, Wish};
 use baton_plan::managed::Job;
 
 use super::{Script, number, pairs};
@@ -46,13 +46,15 @@ impl Script {
         }
     }
 
-    /// `steer SERVICE adopt|open|close|JOB REGION [late]`, or `steer SERVICE share REGION PERCENT`. A late order has missed a change.
+    /// `steer SERVICE adopt|open|close|JOB REGION [late]`, `steer SERVICE clear yes|no`, or `steer SERVICE share REGION PERCENT`. A late order has missed a change.
     pub(super) fn steer(&self, words: &[&str]) -> Command {
         let region = words[3].to_owned();
         let order = match words[2] {
             "adopt" => Order::Adopt(region),
             "open" => Order::Open(region),
             "close" => Order::Close(region),
+            "clear" if region == "no" => Order::Clear(Clearance::Denied),
+            "clear" => Order::Clear(Clearance::Granted),
             "share" => Order::Share(region, number(words[4]) as u8),
             job => {
                 Order::Run(Job::WORDS.into_iter().find(|(word, _)| *word == job).expect("a job").1, region)

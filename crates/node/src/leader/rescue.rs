@@ -44,7 +44,7 @@ pub(super) async fn carry_out(term: &LeaderTerm, service: &str, transfer: Transf
     let [source, target] = parties(term, service, &transfer)?;
     let is_wanted = || {
         term.cluster.read(|state| {
-            baton_pilot::copy_to_rescue(state, service, term.clock.now()) == Some(transfer.to.as_str())
+            baton_pilot::replica_to_rescue(state, service, term.clock.now()) == Some(transfer.to.as_str())
         })
     };
     let mut result = TransferResult::default();

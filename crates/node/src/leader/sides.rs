@@ -271,7 +271,9 @@ pub(super) fn side_query(
     let mut params = service.file.values(service.file.side(region)?, service.writer());
     params.extend(more.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
     let agent = &service.asked_agent(region)?.join;
-    Some((agent.instance.agent.clone(), verb_query(verb, params)?.with_region(&agent.region)))
+    let mut query = verb_query(verb, params)?.with_region(&agent.region);
+    query.environment.extend(service.variables(region));
+    Some((agent.instance.agent.clone(), query))
 }
 
 pub(crate) fn verb_query(verb: &Probe, params: BTreeMap<String, String>) -> Option<Query> {

@@ -9,9 +9,9 @@ use baton_plan::managed::Job;
 use super::outage::is_returning;
 use super::verbs::{keeps_failing, last_failure, standstill_of};
 use super::{describe, show};
+use crate::candidates::Takeover;
 use crate::facts::Facts;
 use crate::table::{MAX_SILENCE_MS, standstill};
-use crate::takeover::Takeover;
 use crate::verdict::Why;
 
 pub(super) struct Advice<'a> {
@@ -28,7 +28,7 @@ fn advice(text: impl Into<Option<String>>, next: Next<'_>) -> Advice<'_> {
 pub(super) fn advise<'a>(facts: &Facts<'a>, why: Why<'a>) -> Advice<'a> {
     let plain = render(facts, why);
     let Next::AcceptLoss(name, side) = plain.next else { return plain };
-    let Some(rival) = facts.stopped_rival(side) else { return plain };
+    let Some(rival) = facts.stopped_rival(side).filter(|_| why != Why::OldSnapshot) else { return plain };
     let text = format!(
         "{}. {}, and may have more data. Baton compares the sides once it runs. Only if it cannot start, accept the loss with `{}`",
         plain.text.unwrap_or_default(),
@@ -72,8 +72,15 @@ fn render<'a>(facts: &Facts<'a>, why: Why<'a>) -> Advice<'a> {
         Why::MayReturn if !facts.side(writer).is_current() && is_returning(facts, writer) => {
             advice(None, show(facts))
         }
+        Why::OldSnapshot => {
+            let loss = service.promotion_loss_ms(writer).map_or(String::new(), duration::describe);
+            let text = format!(
+                "It has restarted from a snapshot that may lack up to {loss} of writes. That is beyond the objective, and no replica has its data"
+            );
+            Advice { needs_person: Some(true), ..advice(text, Next::AcceptLoss(service.name, writer)) }
+        }
         Why::Unfenced(other) => {
-            let next = service.remedy(writer, Obstacle::NoFence);
+            let next = service.way_to_fence(other);
             advice(format!("{other} may still take writes{}", explain_fence(facts, &next)), next)
         }
         // The order replaces a move that is under way.

@@ -121,6 +121,13 @@ pub(crate) fn unattended(facts: &Facts<'_>) -> Vec<Concern> {
     off.into_iter().chain(missing).collect()
 }
 
+pub(super) fn unrouted(facts: &Facts<'_>) -> Option<Concern> {
+    let (name, writer) = (facts.service.name, facts.writer);
+    (!facts.is_routed()).then(|| {
+        concern(false, format!("`route` has not pointed the clients of {name} at {writer} yet"), show(facts))
+    })
+}
+
 pub(super) fn while_serving(facts: &Facts<'_>) -> Vec<Concern> {
     let (service, name, writer) = (&facts.service, facts.service.name, facts.writer);
     let mut all = Vec::new();
@@ -131,13 +138,7 @@ pub(super) fn while_serving(facts: &Facts<'_>) -> Vec<Concern> {
             service.remedy(writer, Obstacle::NoAgent),
         ));
     }
-    if !facts.is_routed() {
-        all.push(concern(
-            false,
-            format!("`route` has not pointed the clients of {name} at {writer} yet"),
-            show(facts),
-        ));
-    }
+    all.extend(unrouted(facts));
     if facts.others().next().is_some() && !facts.others().any(|region| service.may_take_over(region)) {
         all.push(concern(
             false,

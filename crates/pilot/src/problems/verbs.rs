@@ -15,14 +15,16 @@ const MAX_REPETITIONS: usize = 6;
 const MAX_STILL_MS: u64 = 120_000;
 
 pub(crate) fn keeps_failing(facts: &Facts<'_>, job: Job, region: &str) -> bool {
-    let streak = facts.streak(job, region);
+    let mut streak = facts.streak(job, region);
+    streak.retain(|one| one.failure.is_none() || one.has_failed());
     let failures = streak.iter().take_while(|one| one.failure.is_some() && one.task.is_automatic).count();
     failures >= MAX_FAILURES || streak.len() >= MAX_REPETITIONS && job != Job::Move
 }
 
 pub(crate) fn last_failure(facts: &Facts<'_>, job: Job, region: &str) -> Option<String> {
     let streak = facts.streak(job, region);
-    let EndedTask { run, failure, .. } = streak.first()?;
+    let EndedTask { run, failure, .. } =
+        streak.iter().find(|one| one.failure.is_none() || one.has_failed())?;
     let successes = streak.iter().filter(|one| one.failure.is_none()).count();
     match failure {
         Some(why) => Some(format!("{run} has failed in {region}: {why}")),

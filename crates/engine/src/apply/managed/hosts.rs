@@ -4,6 +4,7 @@ use std::net::IpAddr;
 
 use baton_lease::KeeperId;
 use baton_plan::managed::{Managed, ManagedSide};
+use baton_plan::service::Service;
 use baton_plan::shell::quoted;
 
 use crate::agents::state::RefusedAgent;
@@ -13,6 +14,10 @@ use crate::state::State;
 
 /// An agent that was refused this recently counts as still trying.
 const TRYING_MS: u64 = 60_000;
+
+fn is_at(keeper: &KeeperId, host: &str) -> bool {
+    keeper.address.rsplit_once(':').is_some_and(|(at, _)| at.trim_matches(['[', ']']) == host)
+}
 
 impl State {
     /// The services with data whose side in a region has this agent.
@@ -58,14 +63,44 @@ impl State {
         side.is_some_and(|side| self.has_moved_away(name, side, keeper))
     }
 
-    /// Baton knows that only of hosts that have joined. The holder's keeper always counts, because it needs renewals.
+    /// The sides to which a file gives another server, each with the journal of a keeper that stays at its old address.
+    pub(crate) fn new_servers(&self, new: &Service) -> Vec<(String, Option<String>)> {
+        let old = self
+            .records()
+            .managed(&new.about.name)
+            .filter(|old| old.lease.is_some() && self.rules().numbers_servers());
+        let Some((old, new)) = old.zip(new.managed.as_deref()) else { return Vec::new() };
+        let former_keeper = |side: &ManagedSide| {
+            let earlier = old.file.side(&side.region)?.value("host");
+            let (lease, place) = old.lease_of(&side.region)?;
+            let keeper = &lease.permit()?.keepers[place];
+            (earlier != side.value("host") && is_at(keeper, earlier)).then(|| keeper.journal.clone())
+        };
+        let is_new =
+            |side: &&ManagedSide| old.file.side(&side.region).is_none_or(|own| own.agent != side.agent);
+        new.sides.iter().filter(is_new).map(|side| (side.region.clone(), former_keeper(side))).collect()
+    }
+
+    pub(crate) fn note_servers(&mut self, at: Moment, name: &str, servers: Vec<(String, Option<String>)>) {
+        for (region, former_keeper) in servers {
+            self.services.change_managed(at, name, None, |record| {
+                record.note_server(&region, at.index);
+                if let Some(side) = record.sides.get_mut(&region) {
+                    side.former_keeper = former_keeper;
+                }
+            });
+        }
+    }
+
+    /// The holder's keeper always counts, because it needs renewals.
     fn has_moved_away(&self, name: &str, side: &ManagedSide, keeper: &KeeperId) -> bool {
         let hosts = &self.access.hosts;
         let is_elsewhere = hosts
             .of_keeper(&keeper.name)
             .is_some_and(|(agent, host)| *agent != side.agent && host.address != side.value("host"));
-        is_elsewhere
-            && hosts.by_name.contains_key(&side.agent)
+        let record = self.service(name).and_then(|(_, record)| record.managed()?.sides.get(&side.region));
+        let has_stayed = record.is_some_and(|own| own.former_keeper.as_ref() == Some(&keeper.journal));
+        (has_stayed || is_elsewhere && hosts.by_name.contains_key(&side.agent))
             && self
                 .services
                 .lease((name, &side.region))
@@ -107,7 +142,7 @@ impl State {
                 && let Some((lease, own)) =
                     service.lease_of(region).filter(|(lease, own)| !lease.is_vacant(*own))
                 && let Some(keeper) = lease.keeper(own).map(|status| &status.keeper)
-                && keeper.address.rsplit_once(':').is_none_or(|(at, _)| at.trim_matches(['[', ']']) != host)
+                && !is_at(keeper, host)
                 && !self.has_moved_away(name, side, keeper)
             {
                 return Err(Rejection::Refused(format!(
@@ -125,9 +160,14 @@ impl State {
             return;
         };
         let names = Vec::from_iter(self.services_on(agent, region).map(|service| service.name.to_owned()));
-        let instance = AgentInstance::clone(instance);
+        let (instance, region, rules) = (AgentInstance::clone(instance), region.clone(), self.rules());
         for name in names {
-            self.services.change_managed(at, &name, None, |record| record.note_journal(&instance));
+            self.services.change_managed(at, &name, None, |record| {
+                if rules.numbers_servers() && record.replaces_journal(&instance) {
+                    record.note_server(&region, at.index);
+                }
+                record.note_journal(&instance);
+            });
         }
     }
 

@@ -10,7 +10,7 @@ use baton_plan::service::ServiceDefault;
 
 use crate::apply::start::Start;
 use crate::log::{Answer, Mode, Moment, Rejection, Reply, Request, SYSTEM_OPERATOR, Stamp};
-use crate::managed::{Commits, Order, Question, Relation, Report, Role, SideState, Task};
+use crate::managed::{Commits, EndedTask, Health, Order, Question, Relation, Report, Role, SideState, Task};
 use crate::run::state::{Heading, Run};
 use crate::services::managed::ManagedService;
 use crate::state::State;
@@ -45,14 +45,6 @@ impl State {
         self.runs.get(run).is_some_and(|run| run.heading() == Heading::Through)
     }
 
-    /// The move of a managed service that is under way, and that nobody has canceled.
-    pub fn managed_move(&self, name: &str) -> Option<(&str, &Task)> {
-        let mut tasks = self.service(name)?.1.managed()?.tasks.iter();
-        tasks
-            .find(|(id, task)| task.job == Job::Move && self.goes_on(id))
-            .map(|(id, task)| (id.as_str(), task))
-    }
-
     /// The run of a `follow` that has outlasted the silence of its agent, and its step. The run has ended, and nobody has stopped the attempt.
     pub fn abandoned_follow(&self, service: &ManagedService<'_>, region: &str) -> Option<(&Run, StepIndex)> {
         let (token, _) =
@@ -68,10 +60,9 @@ impl State {
     /// The planned move of a service, from the moment at which it is about to stop the primary.
     pub fn switchover(&self, name: &str) -> Option<&Task> {
         let (id, task) = self.managed_move(name)?;
-        let run = self.runs.get(id).filter(|run| run.mode == Mode::Graceful)?;
-        let steps = &self.newest_version(&run.plan)?.plan.steps;
-        let mut before = steps.iter().zip(&run.steps).take_while(|(step, _)| step.name != Verb::Stop.step());
-        before.all(|(_, state)| state.status.is_settled()).then_some(task)
+        let (before, _) = self.steps_around(id, Verb::Stop)?;
+        (self.runs[id].mode == Mode::Graceful && before.iter().all(|step| step.status.is_settled()))
+            .then_some(task)
     }
 
     /// Whether a run of a managed service has failed like the one before it. The service's question covers both.
@@ -81,7 +72,7 @@ impl State {
         let mut own =
             ended.rev().filter(|one| Job::of_plan(&run.plan).is_some_and(|(_, job)| job == one.task.job));
         own.next().is_some_and(|last| last.run == run.id && last.failure.is_some() && last.task.is_automatic)
-            && own.next().is_some_and(|earlier| earlier.failure.is_some())
+            && own.next().is_some_and(EndedTask::has_failed)
     }
 
     /// Carries out orders, unless the service has changed since the pilot read it.
@@ -103,9 +94,9 @@ impl State {
 
     fn obey_pilot(&mut self, at: Moment, name: &str, order: &Order, salt: &str) -> Result<(), Rejection> {
         let service = self.require_managed(name)?;
-        let is_stopped = service.record.pause.is_some()
-            || self.automations.off().is_some()
-            || self.reconciliation.unconfirmed.is_some();
+        let is_held = service.record.pause.is_some() || self.automations.off().is_some();
+        let is_stopped =
+            is_held && !self.continues_failover(name, order) || self.reconciliation.unconfirmed.is_some();
         match order {
             Order::Report(report) => self.report_health(at, name, report),
             Order::Close(region) => self.services.change_lease(at, (name, region), Lease::revoke),
@@ -117,7 +108,7 @@ impl State {
                 } else {
                     "its primary has changed or restarted"
                 };
-                self.cancel_unasked(at, run, false, reason);
+                self.withdraw(at, (name, run), reason);
             }
             Order::Cancel(id)
                 if let Some((_, index)) = service
@@ -159,6 +150,7 @@ impl State {
                 self.change_share(at, None, (name, region), *percent, salt)?;
             }
             Order::Restart(step) if !is_stopped => self.continue_restart(at, name, step, salt)?,
+            Order::Clear(clearance) => self.clear(at, name, *clearance)?,
             Order::Judge(region, symptom) => self.services.change_managed(at, name, None, |record| {
                 if let Some(side) = record.sides.get_mut(region) {
                     side.share.judge(symptom.as_ref(), at.stamp.time_ms);
@@ -177,7 +169,12 @@ impl State {
     }
 
     fn report_health(&mut self, at: Moment, name: &str, report: &Report) {
-        self.services.change_managed(at, name, None, |record| record.note_report(report, at.stamp));
+        let is_failing_over = self.steered_move(name).is_some();
+        self.services.change_managed(at, name, None, |record| {
+            let down_since = record.down_since.filter(|_| is_failing_over && report.health == Health::Paused);
+            record.note_report(report, at.stamp);
+            record.down_since = record.down_since.or(down_since);
+        });
         if let Some(Question { text, next }) = report.page.clone() {
             let overview =
                 match self.records().managed(name).and_then(|one| Some((one.file, one.lost_writer()?))) {
@@ -242,8 +239,9 @@ impl State {
         if let Some(earlier) =
             self.managed_move(name).filter(|_| task.job == Job::Move).map(|(id, _)| id.to_owned())
         {
-            self.cancel_unasked(at, &earlier, false, "another move replaces it");
+            self.withdraw(at, (name, &earlier), "another move replaces it");
         }
+        self.call_keepers(at, name, &task);
         match self
             .start_run(at, &Start { mode, task: Some(task), ..Start::new(request, &plan, &params, salt) })?
         {

@@ -45,11 +45,13 @@ impl State {
                 self.records().require_active_regions(service)?;
                 self.records().check_lease_change(name, Some(service))?;
             }
+            let servers = self.new_servers(service);
             self.replace_generated_plans(at, request, name, Some((service, source)));
             self.services.register(service);
             self.register_canary(at, service);
             self.services.register_managed(at, service, is_new, self.rules());
             self.services.register_lease(at, service, self.tokens, self.rules());
+            self.note_servers(at, name, servers);
         }
         Ok(())
     }

@@ -1,12 +1,14 @@
 //! Guard rule 17: a step of a managed service makes no second writer, and no loss that nobody has accepted. It never asks:
-//! it waits for a short time, or ends its run.
+//! it waits, or ends its run.
+
+mod legacy;
 
 use baton_lease::{Lease, Progress};
 use baton_plan::managed::{Job, Verb};
 use baton_plan::plan::StepIndex;
 
 use crate::log::Mode;
-use crate::managed::{PoolerState, Relation, Role, ShareChange, Task};
+use crate::managed::{Clearance, PoolerState, Relation, Role, ShareChange, Task};
 use crate::run::reason::Reason;
 use crate::run::step::Status;
 use crate::schedule::blocker::Blocker;
@@ -308,8 +310,9 @@ impl Judge<'_> {
         require(!is_open, || self.object(side, Obstacle::NoFence))
     }
 
+    /// The fence is done, the evidence is current, the loss is allowed, and the side has the permit.
     fn promote(&self) -> Result<(), Verdict> {
-        let (service, Task { from, side, acceptance, .. }) = (&self.service, self.task);
+        let (service, Task { from, side, .. }) = (&self.service, self.task);
         if from != side {
             self.close(from)?;
             // The fence has outdated its last answer.
@@ -317,42 +320,10 @@ impl Judge<'_> {
                 self.require_no_way_around()?;
             }
         }
-        let waited_ms = service.now.time_ms.saturating_sub(self.runnable_ms);
-        let budget_ms = service.file.rescue.as_ref().map_or(0, |rescue| rescue.budget_ms);
-        if waited_ms < budget_ms && service.awaits_rescue(self.task) {
-            return Err(self.wait(budget_ms, format!("it rescues the last writes of {from}")));
-        }
-        self.require_successor(&[])?;
-        let loss_ms = service.loss_ms(side);
-        let may_answer = service.has_agent(from) && service.has_keeper(from) && service.role(from).is_none();
-        let patience_ms = if service.has_keeper(from) { PATIENCE_MS } else { 0 };
-        // Some servers have no position once they are stopped.
-        let has_end = service.role(from) != Some(Role::Stopped)
-            || service.record.sides.get(from).is_some_and(|side| side.position().is_some());
-        if loss_ms != Some(0)
-            && self.is_graceful
-            && has_end
-            && (acceptance.is_none() || waited_ms < patience_ms)
-        {
-            let loss = loss_ms.map_or("an unknown time".to_owned(), |ms| service.rules.describe_duration(ms));
-            return Err(
-                self.wait(patience_ms, format!("{side} lacks the last writes of {from}, up to {loss}"))
-            );
-        } else if loss_ms != Some(0) && may_answer && waited_ms < FINAL_POSITION_MS {
-            return Err(self.wait(FINAL_POSITION_MS, format!("it waits for the last position of {from}")));
-        }
-        if self.task.is_automatic
-            && waited_ms < FINAL_POSITION_MS
-            && let Some(other) = self.better_side()
-        {
-            return Err(self.wait(FINAL_POSITION_MS, format!("{other} may have more data")));
-        }
-        // A successor that has restarted can answer at the end of the patience.
-        if self.task.is_automatic
-            && waited_ms < PATIENCE_MS + FINAL_POSITION_MS
-            && self.has_writer_kept_more()
-        {
-            return Err(self.wait(PATIENCE_MS + FINAL_POSITION_MS, format!("{from} has more data")));
+        match (service.rules.has_succession(), self.task.is_automatic) {
+            (false, _) => self.await_choice_by_time()?,
+            (true, true) => self.require_clearance()?,
+            (true, false) => self.require_last_writes()?,
         }
         let may_fall_back = service.rules.has_fallbacks() && service.file.rpo_ms > Some(0);
         // A keeper that has just died still counts as heard. Only a person could take the permit back from it.
@@ -373,30 +344,44 @@ impl Judge<'_> {
         })
     }
 
-    /// Whether the old writer has lost data, but less than its successor. The pilot then promotes the writer instead.
-    fn has_writer_kept_more(&self) -> bool {
-        let (service, Task { from, side, .. }) = (&self.service, self.task);
-        service.rules.keeps_whole_losses()
-            && !service.is_whole(from)
-            && service.obstacle(from).is_none()
-            && service.loss_ms(from) < service.loss_ms(side)
+    /// The pilot has chosen this side, and nothing has happened to it since.
+    fn require_clearance(&self) -> Result<(), Verdict> {
+        let (service, Task { from, side, clearance, .. }) = (&self.service, self.task);
+        let obstacle = service.obstacle(side).map(|obstacle| service.describe(side, obstacle));
+        let reason = match (clearance, obstacle) {
+            (Clearance::Granted, None) => return Ok(()),
+            (Clearance::Denied, why) => {
+                return Err(refuse(why.unwrap_or(format!("{side} cannot take over"))));
+            }
+            _ if service.awaits_rescue(self.task) => format!("it rescues the last writes of {from}"),
+            (_, why) => why.unwrap_or("Baton compares the sides".to_owned()),
+        };
+        Err(Verdict::Wait(Blocker::Guard(reason.into())))
     }
 
-    /// A copy that has not answered since the fence, or a side that the pilot is about to choose instead.
-    fn better_side(&self) -> Option<&str> {
-        let (service, Task { from, side, .. }) = (&self.service, self.task);
-        if service.is_writer_back(self.task) {
-            return Some(from);
+    /// A person has chosen this side. It gets a moment to catch up, and the primary to show its last position.
+    fn require_last_writes(&self) -> Result<(), Verdict> {
+        let (service, Task { from, side, acceptance, .. }) = (&self.service, self.task);
+        self.require_successor(&[])?;
+        let loss_ms = service.loss_ms(side);
+        let patience_ms = if service.has_keeper(from) { PATIENCE_MS } else { 0 };
+        // Some servers have no position once they are stopped.
+        let has_end = service.role(from) != Some(Role::Stopped)
+            || service.record.sides.get(from).is_some_and(|side| side.position().is_some());
+        if loss_ms == Some(0) {
+            Ok(())
+        } else if self.is_graceful && has_end && (acceptance.is_none() || self.waited_ms() < patience_ms) {
+            let loss = loss_ms.map_or("an unknown time".to_owned(), |ms| service.rules.describe_duration(ms));
+            Err(self.wait(patience_ms, format!("{side} lacks the last writes of {from}, up to {loss}")))
+        } else {
+            require(!service.is_about_to_answer(from) || self.waited_ms() >= FINAL_POSITION_MS, || {
+                self.wait(FINAL_POSITION_MS, format!("it waits for the last position of {from}"))
+            })
         }
-        let sides =
-            service.record.sides.iter().filter(|(region, _)| from != side && ![from, side].contains(region));
-        let mut better = sides.filter(|(region, own)| match service.obstacle(region) {
-            Some(Obstacle::NoAnswer) => {
-                own.relation == Relation::Copy && own.failure.is_none() && service.has_keeper(region)
-            }
-            obstacle => obstacle.is_none() && service.rank(region) < service.rank(side),
-        });
-        better.next().map(|(region, _)| region.as_str())
+    }
+
+    fn waited_ms(&self) -> u64 {
+        self.service.now.time_ms.saturating_sub(self.runnable_ms)
     }
 
     fn follow(&self) -> Result<(), Verdict> {

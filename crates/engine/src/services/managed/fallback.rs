@@ -52,6 +52,14 @@ impl ManagedService<'_> {
             .then_some(loss_ms)
     }
 
+    /// Whether the primary is back with its data from before its promotion, as from a snapshot. It is a fallback itself then.
+    pub(super) fn has_undone_promotion(&self, primary: &str) -> bool {
+        self.rules.has_succession()
+            && !self.record.is_promoting()
+            && !self.record.has_lineage(primary)
+            && self.record.has_kept_data(primary)
+    }
+
     /// Whether this fallback should take over. No rescue can help it, so the writer must be lost, unable to start, or without its data.
     pub fn needs_fallback(&self, region: &str) -> bool {
         let Some(writer) = self.fallback_loss_ms(region).and(self.writer()) else { return false };

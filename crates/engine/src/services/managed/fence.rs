@@ -88,6 +88,13 @@ impl<'a> ManagedService<'a> {
         role != Role::Stopped && !(role == Role::Standby && self.rules.finds_gaps())
     }
 
+    /// The other side whose keeper must answer before the permit can pass to this one.
+    pub fn blocking_rival(&self, region: &str) -> Option<&'a str> {
+        let (lease, side) = self.lease_of(region)?;
+        let Progress::Blocked(rival) = lease.handover(side) else { return None };
+        (rival != side).then(|| lease.regions()[rival].as_str())
+    }
+
     /// Whether the permit can pass to a side.
     pub fn can_open(&self, region: &str) -> bool {
         self.lease_of(region)

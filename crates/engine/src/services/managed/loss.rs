@@ -27,6 +27,9 @@ impl<'a> ManagedService<'a> {
             return Some(0);
         }
         let closed = self.record.sides.get(writer)?.closed.filter(|_| !self.has_gap(writer));
+        if writer == region && self.has_undone_promotion(writer) {
+            return self.record.fallback_loss_ms(writer, closed.unwrap_or(self.now));
+        }
         // The former writer may have taken writes while this one was an idle copy.
         if self.record.is_promoting() && self.rules.keeps_whole_losses() {
             return self.record.loss_ms(region, closed.unwrap_or(self.now));
@@ -36,7 +39,12 @@ impl<'a> ManagedService<'a> {
             .history
             .last_seen()
             .filter(|_| self.role(writer) == Some(Role::Stopped) && self.is_whole(writer));
-        let idle = self.record.sides.get(writer)?.idle.filter(|_| self.role(writer).is_some());
+        // An answer from after the fence stays true, even if its side is lost later.
+        let own = self.record.sides.get(writer)?;
+        let is_final = self.rules.has_succession()
+            && own.failure.is_none()
+            && closed.is_some_and(|closed| own.asked_ms > closed.time_ms);
+        let idle = own.idle.filter(|_| is_final || self.role(writer).is_some());
         let ends = [closed.or(stopped).unwrap_or(self.now)].into_iter().chain(idle);
         ends.filter_map(|end| self.record.loss_ms(region, end)).min()
     }

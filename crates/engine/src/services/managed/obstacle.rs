@@ -101,15 +101,21 @@ impl<'a> ManagedService<'a> {
         }
     }
 
+    /// The step with which a person makes sure that a side takes no writes.
+    pub fn way_to_fence(&self, region: &'a str) -> Next<'a> {
+        if self.lacks_only_keeper(region) {
+            Next::CheckKeeper(region)
+        } else {
+            Next::DeclareOff(self.name, region)
+        }
+    }
+
     /// The step with which a person removes an obstacle.
     pub fn remedy(&self, region: &'a str, obstacle: Obstacle) -> Next<'a> {
         let service = self.name;
         match (obstacle, self.unfenced(region)) {
             (Obstacle::Loss(_), None) => Next::AcceptLoss(service, region),
-            (Obstacle::Loss(_) | Obstacle::NoFence, Some(other)) if self.lacks_only_keeper(other) => {
-                Next::CheckKeeper(other)
-            }
-            (Obstacle::Loss(_) | Obstacle::NoFence, Some(other)) => Next::DeclareOff(service, other),
+            (Obstacle::Loss(_) | Obstacle::NoFence, Some(other)) => self.way_to_fence(other),
             (Obstacle::NoAgent, _) if !self.is_maintained(region) => match self.agent(region) {
                 Some(agent) if !agent.live => Next::CheckAgent(region),
                 Some(agent) if agent.drained => Next::ResumeAgent(&agent.join.instance.agent),

@@ -105,7 +105,7 @@ fn digest(record: &ManagedState) -> impl PartialEq + use<> {
         record.writer.clone(),
         record.pause.is_some(),
         record.restart.clone(),
-        Vec::from_iter(record.tasks.keys().cloned()),
+        Vec::from_iter(record.tasks.iter().map(|(run, task)| (run.clone(), task.clearance))),
         Vec::from_iter(sides),
     )
 }

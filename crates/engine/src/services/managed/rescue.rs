@@ -1,4 +1,4 @@
-//! Whether a copy can get the writes that only the disk of the writer has, and what is left to do for that.
+//! Whether a replica can get the writes that only another server's disk has, and what is left to do for that.
 
 use baton_plan::managed::Job;
 
@@ -21,33 +21,59 @@ impl ManagedService<'_> {
         }
     }
 
-    /// The transfer to a copy, if that is possible and can help.
-    fn possible_transfer(&self, copy: &str) -> Option<Transfer> {
-        let (record, history, writer) = (self.record, &self.record.history, self.writer()?);
-        let (source, target) = (record.sides.get(writer)?, record.sides.get(copy)?);
+    /// The transfer to a replica, if that is possible and can help. The primary has the most log, and after it the furthest replica.
+    fn possible_transfer(&self, replica: &str) -> Option<Transfer> {
+        let (record, history, primary) = (self.record, &self.record.history, self.writer()?);
         self.loss_after_rescue_ms()?;
-        let is_alive = self.has_keeper(writer) || self.now.time_ms < source.answered_ms + ALIVE_MS;
-        let has_log = source.fork.is_none() && (record.has_lineage(writer) || source.position().is_none());
-        let is_copy = target.relation == Relation::Copy
-            && record.has_lineage(copy)
-            && self.incompleteness(writer, copy).is_none();
-        let is_allowed = record.pause.is_none() && !record.is_promoting() && history.rescue.victim.is_none();
-        let has_agents = self.has_agent(writer) && self.has_agent(copy);
-        (is_alive
-            && has_log
-            && is_copy
-            && is_allowed
-            && has_agents
-            && !self.has_all_commits(copy, |_| false))
-        .then_some(())?;
-        Some(Transfer {
-            from: writer.to_owned(),
-            to: copy.to_owned(),
-            lineage: history.lineage.clone()?,
-            position: target.position()?,
-            seen: history.floor(self.now.time_ms),
-            asked: self.now,
+        let is_replica = |region: &str| {
+            record.sides.get(region).is_some_and(|side| side.relation == Relation::Copy)
+                && record.has_lineage(region)
+        };
+        let is_possible = is_replica(replica)
+            && self.has_agent(replica)
+            && self.incompleteness(primary, replica).is_none()
+            && (record.pause.is_none() || self.rules.has_succession())
+            && !record.is_promoting()
+            && history.rescue.victim.is_none()
+            && !history.rescue.unapplied.contains(replica)
+            && !self.has_all_commits(replica, |_| false);
+        let position = record.sides.get(replica)?.position().filter(|_| is_possible)?;
+        let from = |region: &str, seen: u64| {
+            let (from, to, lineage) = (region.to_owned(), replica.to_owned(), history.lineage.clone()?);
+            Some(Transfer { from, to, lineage, position, seen, asked: self.now })
+        };
+        let of_primary = from(primary, history.floor(self.now.time_ms)).filter(|_| self.has_log(primary));
+        if !self.rules.has_succession() || of_primary.as_ref().is_some_and(|next| !self.is_exhausted(next)) {
+            return of_primary;
+        }
+        let others =
+            record.sides.iter().filter(|(region, _)| is_replica(region) && self.is_reachable(region));
+        let furthest = others.filter_map(|(region, side)| Some((side.position()?, region))).max();
+        furthest
+            .filter(|(seen, _)| *seen > position)
+            .and_then(|(seen, region)| from(region, seen))
+            .or(of_primary)
+    }
+
+    /// Whether the files of the primary can be read, and may continue the history.
+    fn has_log(&self, primary: &str) -> bool {
+        self.record.sides.get(primary).is_some_and(|own| {
+            own.fork.is_none()
+                && (self.record.has_lineage(primary) || own.position().is_none())
+                && self.is_reachable(primary)
         })
+    }
+
+    fn is_reachable(&self, region: &str) -> bool {
+        let has_just_answered = self.now.time_ms < self.record.sides[region].answered_ms + ALIVE_MS;
+        self.has_agent(region) && (self.has_keeper(region) || has_just_answered)
+    }
+
+    /// Whether the primary has given all that it can, or another source has taken its place.
+    fn is_exhausted(&self, next: &Transfer) -> bool {
+        let last = self.record.history.rescue.last.as_ref();
+        self.is_redundant(next)
+            || last.is_some_and(|(last, _)| last.from != next.from && last.position == next.position)
     }
 
     /// Whether the last transfer leaves nothing to do for this one.
@@ -56,7 +82,9 @@ impl ManagedService<'_> {
         let source = &self.record.sides[&next.from];
         let has_reached_end = result.end.is_some_and(|end| next.position >= end);
         let has_stalled = next.position <= last.position && last.asked.time_ms >= source.since_ms;
-        last.to == next.to && last.asked.time_ms > source.changed_ms && (has_reached_end || has_stalled)
+        (&last.from, &last.to) == (&next.from, &next.to)
+            && last.asked.time_ms > source.changed_ms
+            && (has_reached_end || has_stalled)
     }
 
     /// The transfer that should begin now for a copy that is to take over.
@@ -82,10 +110,9 @@ impl ManagedService<'_> {
 
     /// Whether the log of the writer may still grow, and this move has not tried to stop its server.
     pub fn needs_stop(&self, failover: &Task) -> bool {
-        let Some(source) = self.record.sides.get(&failover.from).filter(|_| self.is_rescuing(failover))
-        else {
-            return false;
-        };
+        let is_source = self.has_log(&failover.from) && self.is_rescuing(failover);
+        let source = self.record.sides.get(&failover.from);
+        let Some(source) = source.filter(|_| is_source) else { return false };
         let is_at_rest = source.failure.is_none()
             && !source.is_changing()
             && source.status.as_ref().is_some_and(|last| matches!(last.role, Role::Stopped | Role::Standby));
@@ -96,7 +123,7 @@ impl ManagedService<'_> {
     }
 
     /// Whether the promotion of a move should wait for its rescue.
-    pub(crate) fn awaits_rescue(&self, failover: &Task) -> bool {
+    pub fn awaits_rescue(&self, failover: &Task) -> bool {
         let has_work = self.possible_transfer(&failover.side).is_some_and(|next| !self.is_redundant(&next));
         let awaits_answer = self.record.sides.get(&failover.side).is_some_and(|side| !side.is_current());
         self.is_rescuing(failover) && (has_work || awaits_answer || self.needs_stop(failover))

@@ -1,4 +1,4 @@
-//! Which side would take over from the writer, or what keeps the best one from that.
+//! Which candidate would be the next primary, or what keeps the best one from that.
 
 use baton_engine::managed::{Relation, Role};
 use baton_engine::services::Obstacle;
@@ -25,12 +25,14 @@ impl<'a> Facts<'a> {
     pub(crate) fn takeover(&self) -> Takeover<'a> {
         let (service, writer) = (&self.service, self.writer);
         let others = || self.others().filter(|region| service.may_take_over(region));
-        // A writer that has lost data waits a minute for a copy, unless one with even less would take over.
-        let is_worse = |region: &str| self.is_fit(region) && self.has_less_than_writer(region);
+        // A primary that has lost data waits a minute for a replica, unless one with even less would take over, or all have shown less.
+        let has_less = |region: &str| self.is_running(region) && self.has_less_than_writer(region);
+        let is_best =
+            || others().any(|region| self.is_fit(region) && has_less(region)) || others().all(has_less);
         let competes = self.has_data()
             && !service.is_whole(writer)
             && self.is_fit(writer)
-            && (self.is_overdue() || self.has_lost_data() && others().any(is_worse));
+            && (self.is_overdue() || self.has_lost_data() && is_best());
         let Some(best) = others().chain(competes.then_some(writer)).min_by_key(|region| self.rank(region))
         else {
             return Takeover::Nobody;
@@ -41,6 +43,31 @@ impl<'a> Facts<'a> {
             _ if service.file.beside.is_some() => Takeover::Nobody,
             _ if self.has_lost_data() && self.has_less_than_writer(best) => Takeover::OnlyWriter(best),
             _ => Takeover::Obstructed(best, self.obstacle_for_person(best)),
+        }
+    }
+
+    /// The side to which Baton may move now without a person.
+    pub(crate) fn successor(&self) -> Option<&'a str> {
+        match self.takeover() {
+            _ if !self.condition.needs_successor() || !self.may_fail_over() => None,
+            Takeover::Possible(side) if self.is_due(Job::Move, side) || self.moving().is_some() => Some(side),
+            _ => None,
+        }
+    }
+
+    /// Whether the old primary is the best candidate: it runs with all data. One that Baton leaves for its canary or its crashes comes last.
+    pub(crate) fn should_primary_stay(&self) -> bool {
+        let (service, primary) = (&self.service, self.writer);
+        let has_had_its_chance = self.is(primary, Role::Standby) && self.has_had_its_chance();
+        match self.failover() {
+            Some((_, task)) => service.is_writer_back(task) && !has_had_its_chance && !self.keeps_crashing(),
+            None => {
+                self.is_running(primary)
+                    && self.answers(primary)
+                    && service.is_whole(primary)
+                    && service.can_open(primary)
+                    && !(has_had_its_chance && self.moving().is_none() && self.successor().is_some())
+            }
         }
     }
 
@@ -60,7 +87,7 @@ impl<'a> Facts<'a> {
     /// The better successor has the lower rank.
     fn rank(&self, region: &str) -> impl Ord + use<> {
         let is_fit = self.is_fit(region);
-        let has_failed = is_fit && self.has_just_failed(Job::Move, region);
+        let has_failed = is_fit && self.has_failed_promotion(region);
         (
             !is_fit,
             has_failed,
