@@ -34,9 +34,19 @@ impl Values {
         Values([(password.0.to_owned(), password.1.to_owned())].into()).with_defaults(values)
     }
 
+    #[cfg(test)]
+    pub(crate) fn set_variable(&mut self, name: &str, value: &str) {
+        self.0.insert(name.to_owned(), value.to_owned());
+    }
+
     /// A missing variable is empty.
     pub(crate) fn variable(&self, name: &str) -> &str {
         self.0.get(name).map_or("", String::as_str)
+    }
+
+    /// The position that a replica must have applied before its promotion.
+    pub(crate) fn announced_position(&self) -> Option<u64> {
+        self.variable(baton_plan::managed::ANNOUNCED_POSITION).parse().ok()
     }
 
     /// A value of the side.

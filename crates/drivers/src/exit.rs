@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use anyhow::{Error, Result};
-use baton_plan::managed::HAS_OWN_COMMITS;
+use baton_plan::managed::{FALLS_SHORT, HAS_OWN_COMMITS};
 use baton_plan::native::NOTHING_HAPPENED;
 
 #[derive(Debug, thiserror::Error)]
@@ -21,6 +21,11 @@ pub(crate) fn refusal(text: impl Into<String>) -> Error {
 /// `follow` would discard commits whose loss nobody has announced.
 pub(crate) fn own_commits(text: String) -> Error {
     Exit { code: HAS_OWN_COMMITS, text }.into()
+}
+
+/// `promote` has found less data than Baton has announced. The server is still a replica.
+pub(crate) fn shortfall(text: String) -> Error {
+    Exit { code: FALLS_SHORT, text }.into()
 }
 
 /// Returns with a refusal.

@@ -32,6 +32,7 @@ mod login;
 mod promotion;
 #[cfg(test)]
 mod recorded;
+mod relay_log;
 mod release;
 mod session;
 mod side;

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::clients;
 use super::export::{Contents, listed_files};
 use super::gtid::Gtids;
+use super::relay_log::cut_partial_transaction;
 use super::session::Session;
 use super::side::Side;
 use super::state::{State, Thread};
@@ -81,7 +82,14 @@ pub(super) fn import(side: &Side, transfer: &Transfer) -> Result<()> {
         let before = listed_files(&data, &index)?;
         // The last file but one is then empty, and the server neither writes nor reads it.
         (0..2).try_for_each(|_| session.control("FLUSH LOCAL RELAY LOGS"))?;
+        let applier = session.row(&format!("{} FOR CHANNEL ''", session.translate("SHOW REPLICA STATUS")))?;
+        let received = State::read(session)?.available_transactions();
         as_owner_of(&data, || {
+            if let Some(first) =
+                before.iter().position(|path| files::name(path) == applier.get("relay_log_file"))
+            {
+                cut_partial_transaction(&before[first..], applier.number("relay_log_pos")?, &received)?;
+            }
             let path = listed_files(&data, &index)?
                 .into_iter()
                 .nth_back(1)

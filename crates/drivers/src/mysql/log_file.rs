@@ -12,7 +12,7 @@ use super::gtid::Gtids;
 use crate::late::Author;
 
 pub(super) const MAGIC: &[u8] = b"\xfebin";
-const HEADER_BYTES: usize = 19;
+pub(super) const HEADER_BYTES: usize = 19;
 const CHECKSUM_BYTES: usize = 4;
 const TYPE_AT: usize = 4;
 const LENGTH_AT: usize = 9;
@@ -20,11 +20,13 @@ const LENGTH_AT: usize = 9;
 const QUERY: u8 = 2;
 const STOP: u8 = 3;
 const ROTATE: u8 = 4;
+const FORMAT: u8 = 15;
 const XID: u8 = 16;
 const TABLE_MAP: u8 = 19;
 const ROWS_QUERY: u8 = 29;
 const DELETE_ROWS: u8 = 32;
 const GTID: u8 = 33;
+const PREVIOUS_GTIDS: u8 = 35;
 const TAGGED_GTID: u8 = 42;
 
 pub(super) struct LogFile {
@@ -44,6 +46,35 @@ pub(super) struct Transaction {
     pub(super) committed_ms: u64,
     /// Its place in the file.
     pub(super) bytes: Range<u64>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum EventKind {
+    /// It describes its file, and can stand within a transaction of a relay log.
+    OfFile,
+    Begin,
+    Other,
+}
+
+/// The kind and the length of an event.
+pub(super) fn parse_header(header: &[u8]) -> Option<(EventKind, u64)> {
+    let kind = match *header.get(TYPE_AT)? {
+        STOP | ROTATE | FORMAT | PREVIOUS_GTIDS => EventKind::OfFile,
+        GTID | TAGGED_GTID => EventKind::Begin,
+        _ => EventKind::Other,
+    };
+    Some((kind, Bytes(header.get(LENGTH_AT..)?).fixed(4).filter(|length| *length >= HEADER_BYTES as u64)?))
+}
+
+/// The source, the number, the time in microseconds and the length of the transaction that an event begins.
+pub(super) fn begun_transaction(event: &[u8]) -> Option<(String, u64, u64, u64)> {
+    let mut body = Bytes(&event[HEADER_BYTES..]);
+    let parsed = match event[TYPE_AT] {
+        GTID => body.gtid(),
+        TAGGED_GTID => body.tagged_gtid(),
+        _ => None,
+    };
+    parsed.filter(|(.., length)| *length > event.len() as u64)
 }
 
 impl LogFile {
@@ -123,16 +154,11 @@ impl LogFile {
     pub(super) fn next_transaction(&mut self) -> Result<Option<Transaction>> {
         let start = self.offset;
         let Some(event) = self.checked_event()? else { return Ok(None) };
-        let mut body = Bytes(&event[HEADER_BYTES..]);
-        let parsed = match event[TYPE_AT] {
-            STOP | ROTATE => return Ok(None),
-            GTID => body.gtid(),
-            TAGGED_GTID => body.tagged_gtid(),
-            _ => None,
-        };
-        let (source, number, committed_us, length) = parsed
-            .filter(|(.., length)| *length > event.len() as u64)
-            .with_context(|| format!("no transaction begins at {start}"))?;
+        if matches!(event[TYPE_AT], STOP | ROTATE) {
+            return Ok(None);
+        }
+        let (source, number, committed_us, length) =
+            begun_transaction(&event).with_context(|| format!("no transaction begins at {start}"))?;
         if length > self.length - start {
             return Ok(None);
         }

@@ -14,7 +14,7 @@ use super::side::Side;
 use super::state::{State, Thread};
 use super::synchronous::commit_alone;
 use super::{clients, examine};
-use crate::exit::{refusal, refuse};
+use crate::exit::{refusal, refuse, shortfall};
 use crate::failure::{Cause, has_cause};
 use crate::findings::permit_move;
 use crate::host::daemon::Daemon;
@@ -137,12 +137,16 @@ pub(super) fn promote(side: &Side) -> Result<()> {
     commit_alone(session)?;
     if state.receiver != Thread::Missing {
         session.control("STOP REPLICA IO_THREAD")?;
-        apply_relay_log(side, session)?;
+        let applied = apply_relay_log(side, session);
+        require_announced(side, session, &applied)?;
+        applied?;
         session.stop_replica()?;
         if let Ok(Some(login)) = Login::of_channel(session) {
             login.record(side, session);
         }
         session.control("RESET REPLICA ALL")?;
+    } else {
+        require_announced(side, session, &Ok(()))?;
     }
     session.run("SET PERSIST_ONLY super_read_only = ON; SET GLOBAL read_only = ON")?;
     let (state, ledger, _) = Ledger::observe(session)?;
@@ -151,6 +155,24 @@ pub(super) fn promote(side: &Side) -> Result<()> {
     ledger.publish(session)?;
     enable_events(session)?;
     session.run("SET GLOBAL read_only = OFF")
+}
+
+/// Only applied transactions count. The relay log stays, and `status` no longer counts what its applier has failed on.
+fn require_announced(side: &Side, session: &mut Session, applied: &Result<()>) -> Result<()> {
+    let state = State::read(session)?;
+    let position = state.promotion.position_of(&state.executed.plus(&state.owned.of_server(&state.uuid)));
+    let Some(announced) = side.values.announced_position().filter(|announced| position < *announced) else {
+        return Ok(());
+    };
+    let cause = match (applied, &state.applier) {
+        (Err(error), _) => format!("{error:#}"),
+        (_, Thread::Failed { text, .. }) => format!("its applier has failed: {text}"),
+        _ => "its relay log lacks them".to_owned(),
+    };
+    Err(shortfall(format!(
+        "the replica has not applied {} announced transactions: {cause}",
+        announced - position
+    )))
 }
 
 /// The primary may have acknowledged all of it, so nothing but a person gives it up.
