@@ -7,8 +7,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::Result;
+use baton_plan::managed::SERVER_NUMBERS;
 
 use super::config::Config;
+use super::slots::copy_name;
 use crate::call::Values;
 use crate::exit::refuse;
 use crate::host::{files, owner, program};
@@ -74,6 +76,22 @@ impl Side {
     /// Among three or more sides, each copy connects under the name of its region, and with a slot of that name.
     pub(super) fn names_copies(&self) -> bool {
         self.values.list("sides").len() > 2
+    }
+
+    /// Whether Baton chooses the names of all standbys. A pair needs that once an earlier host could confirm commits.
+    pub(super) fn names_standbys(&self) -> bool {
+        self.names_copies()
+            || self.values.has("synchronous") && !self.values.variable(SERVER_NUMBERS).is_empty()
+    }
+
+    /// The name under which the present server of a region confirms commits.
+    pub(super) fn standby_name(&self, region: &str) -> String {
+        let mut numbers =
+            self.values.variable(SERVER_NUMBERS).split(',').filter_map(|pair| pair.split_once('='));
+        match numbers.find(|(own, _)| *own == region && self.values.has("synchronous")) {
+            Some((_, number)) => format!("{}${number}", copy_name(region)),
+            None => copy_name(region),
+        }
     }
 
     pub(super) fn file(&self, name: &str) -> PathBuf {

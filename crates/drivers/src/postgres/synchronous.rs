@@ -9,7 +9,7 @@ use super::config::AutoConf;
 use super::replaced::Replaced;
 use super::session::Session;
 use super::side::Side;
-use super::slots::{AWAITED_SLOTS, PREFIX, copy_name};
+use super::slots::{AWAITED_SLOTS, PREFIX};
 use crate::call::Outputs;
 use crate::fields::Fields;
 use crate::runtime::holds_within;
@@ -42,8 +42,18 @@ impl Awaited<'_> {
 
     /// The regions, if commits wait for any one of Baton's names.
     pub(super) fn regions(&self) -> Option<Vec<String>> {
-        let regions = self.names.iter().map(|name| Some(name.strip_prefix(PREFIX)?.replace('_', "-")));
+        let regions = self
+            .names
+            .iter()
+            .map(|name| Some(name.strip_prefix(PREFIX)?.split('$').next()?.replace('_', "-")));
         regions.collect::<Option<_>>().filter(|_| self.count == 1)
+    }
+
+    /// The same, unless a name is that of a server which its side has left.
+    fn present_regions(&self, side: &Side) -> Option<Vec<String>> {
+        self.regions().filter(|regions| {
+            regions.iter().zip(&self.names).all(|(region, name)| side.standby_name(region) == *name)
+        })
     }
 }
 
@@ -90,7 +100,7 @@ impl Waiting {
 
     /// The word for `status`. `alone` asks for `synchronize`. `None` if a commit may miss all sides.
     fn commits(&self, side: &Side, setting: &str) -> Option<&'static str> {
-        let has_regions = Awaited::parse(setting).regions().is_some();
+        let has_regions = Awaited::parse(setting).present_regions(side).is_some();
         let is_blocked = !self.confirming().any(|one| one.answers || !self.has_late_commit);
         let fitting = Vec::from_iter(self.receivers.iter().filter(|one| one.fits));
         let has_stranger = fitting.iter().any(|one| !one.is_standby);
@@ -103,7 +113,7 @@ impl Waiting {
         let is_only_copy = fitting.len() <= 1 && side.values.get("standbys").is_empty();
         if is_blocked && side.values.has("commit-alone") {
             Some("blocked")
-        } else if side.names_copies() && !has_regions
+        } else if side.names_standbys() && !has_regions
             || has_stranger && setting == ANYBODY && self.only_standby(side).is_some()
         {
             Some("alone")
@@ -114,8 +124,9 @@ impl Waiting {
     }
 
     pub(super) fn outputs(&self, side: &Side, setting: &str) -> Outputs {
-        let mut outputs =
-            Vec::from_iter(Awaited::parse(setting).regions().map(|regions| ("awaits", regions.join(","))));
+        let mut outputs = Vec::from_iter(
+            Awaited::parse(setting).present_regions(side).map(|regions| ("awaits", regions.join(","))),
+        );
         match self.commits(side, setting) {
             Some(word) => outputs.push(("commits", word.into())),
             None if !side.values.has("synchronous") || !side.values.get("standbys").is_empty() => {}
@@ -165,13 +176,14 @@ pub(super) fn synchronize(side: &Side) -> Result<()> {
     }
     // A service that has had more sides goes on waiting for copies by their regions.
     let has_regions = Awaited::parse(&wanted).regions().is_some();
-    if side.names_copies() || has_regions {
+    if side.names_standbys() || has_regions {
         if !has_regions {
             Replaced::note(side, STANDBY_NAMES, &wanted)?;
         }
         wanted = format!(
             "ANY 1 ({})",
-            Vec::from_iter(side.values.list("copies").into_iter().map(copy_name)).join(",")
+            Vec::from_iter(side.values.list("copies").into_iter().map(|region| side.standby_name(region)))
+                .join(",")
         );
     }
     // A subscriber or an archiver would fit `*` too.
@@ -239,6 +251,22 @@ mod tests {
             ["west:sfc", "west:sfca"].map(|one| commits(&[], "*", one, true)),
             ["blocked", "synchronous"]
         );
+    }
+
+    #[test]
+    fn commits_that_an_earlier_host_could_confirm_are_not_synchronous() {
+        let mut side = Side::with("/".as_ref(), &[("synchronous", "true")]);
+        side.values.set_variable(baton_plan::managed::SERVER_NUMBERS, "b-1=17");
+        let outputs = |setting: &str, name: &str| {
+            let (name, address) = (name.into(), None);
+            let receiver =
+                Receiver { name, address, is_standby: true, fits: true, confirms: true, answers: true };
+            let waiting = Waiting { receivers: vec![receiver], has_late_commit: false, applies_to_all: true };
+            Vec::from_iter(waiting.outputs(&side, setting).into_iter().map(|(_, value)| value)).join(" ")
+        };
+        assert_eq!(outputs("\"15/main\"", "15/main"), "alone");
+        assert_eq!(outputs("ANY 1 (baton_b_1)", "baton_b_1"), "alone");
+        assert_eq!(outputs("ANY 1 (baton_b_1$17)", "baton_b_1$17"), "b-1 synchronous");
     }
 
     #[test]

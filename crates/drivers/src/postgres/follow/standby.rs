@@ -76,7 +76,9 @@ impl<'a> Standby<'a> {
         let of_primary = Conninfo::parse(primary.settings.get(CONNINFO)).unwrap_or_default();
         let awaited = Awaited::parse(primary.settings.intended(STANDBY_NAMES));
         let (name, slot) = if side.names_copies() || awaited.regions().is_some() {
-            (copy_name(region), copy_name(region))
+            (side.standby_name(region), copy_name(region))
+        } else if side.names_standbys() {
+            (side.standby_name(region), choose_slot(launcher, primary)?)
         } else {
             let own_name = own
                 .get("application_name")
