@@ -37,6 +37,7 @@ mod recorded;
 mod rehearse;
 mod release;
 mod replaced;
+mod replay;
 mod route;
 mod server;
 mod session;

@@ -24,7 +24,8 @@ pub(super) fn export(side: &Side, transfer: &Transfer) -> Result<Outputs> {
     let was_at_rest = is_at_rest()?;
     let Some(end) = write_log(&log, transfer, was_at_rest)? else { return Ok(Outputs::new()) };
     ensure!(!was_at_rest || is_at_rest()?, "the server has started meanwhile");
-    if end.is_damaged || end.position < transfer.seen {
+    // A standby may have received a part of a record, or be receiving more.
+    if (end.is_damaged || end.position < transfer.seen) && side.values.is_primary()? {
         _ = files::touch(&damage_marker(side, end.position));
     }
     Ok(end.outputs())

@@ -13,6 +13,7 @@ use super::control::State;
 use super::history::format_lsn;
 use super::launcher::Launcher;
 use super::leftovers::SEGMENT_PREFIX;
+use super::replay::hide_archived_log;
 use super::side::{STANDBY_SIGNAL, Side};
 use super::stored::Stored;
 use super::wal::Log;
@@ -42,6 +43,7 @@ impl Imported {
 
 pub(super) fn import(side: &Side, transfer: &Transfer) -> Result<()> {
     let _lock = try_lock(&side.data)?;
+    hide_archived_log(side)?;
     let (own, config) = (Stored::read(side)?, Launcher::without_systemd(side)?.config()?);
     transfer.require_lineage(&own.log.history.lineage(own.control.system))?;
     if own.control.state != State::Recovering

@@ -9,6 +9,7 @@ use rustix::process::Signal;
 
 use super::config::{AutoConf, Config};
 use super::history::History;
+use super::replay::{NO_DELAY, ONLY_HISTORIES};
 use super::server::Phase;
 use super::side::{DEBIAN_CONFIGS, STANDBY_SIGNAL, Side};
 use super::stored::Stored;
@@ -247,7 +248,9 @@ impl<'a> Launcher<'a> {
 
 /// Whether a line of `postgresql.auto.conf` is only for the time of one verb.
 pub(super) fn is_temporary(name: &str, value: &str) -> bool {
-    [HOLD_LOG, SKIP_ARCHIVE].contains(&(name, value)) || name == TIMELINE && value.starts_with(TEMPORARY_SIGN)
+    [HOLD_LOG, SKIP_ARCHIVE, NO_DELAY].contains(&(name, value))
+        || value.starts_with(ONLY_HISTORIES)
+        || name == TIMELINE && value.starts_with(TEMPORARY_SIGN)
 }
 
 /// Whether a standby runs with options that were only for the time of one verb.

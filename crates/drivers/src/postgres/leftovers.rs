@@ -10,7 +10,8 @@ use super::config::AutoConf;
 use super::follow::{ServerDirectory, forget_rebuild};
 use super::launcher::{is_temporary, runs_temporarily};
 use super::layout::LOG;
-use super::side::Side;
+use super::replay::ONLY_HISTORIES;
+use super::side::{STANDBY_SIGNAL, Side};
 use crate::host::discard::remove;
 use crate::host::files;
 use crate::host::owner::owns;
@@ -23,13 +24,18 @@ pub(super) const SEGMENT_PREFIX: &str = "xlogtemp.baton";
 
 /// This is quick enough for each `status`.
 pub(super) fn remove_settings(side: &Side) -> Result<()> {
-    if (AutoConf::read(side)?.has(is_temporary) || runs_temporarily(side)?)
+    // The archive stays hidden for as long as it could replace rescued log.
+    let has_import = side.file(IMPORTED).exists() && side.file(STANDBY_SIGNAL).exists();
+    let is_left = |name: &str, value: &str| {
+        is_temporary(name, value) && !(has_import && value.starts_with(ONLY_HISTORIES))
+    };
+    if (AutoConf::read(side)?.has(is_left) || runs_temporarily(side)?)
         && let Ok(_lock) = try_lock(&side.data)
     {
         if runs_temporarily(side)? {
             side.abort()?;
         }
-        AutoConf::edit(side, |file| _ = file.remove(is_temporary))?;
+        AutoConf::edit(side, |file| _ = file.remove(is_left))?;
         side.signal(Signal::HUP)?;
     }
     Ok(())

@@ -7,11 +7,12 @@ use rustix::process::Signal;
 
 use super::control::{Control, State, low_limit};
 use super::launcher::Launcher;
+use super::replay;
 use super::session::Session;
 use super::side::{STANDBY_SIGNAL, Side};
 use super::slots::{self, AWAITED_SLOTS, copy_name};
 use super::synchronous::STANDBY_NAMES;
-use crate::exit::{refusal, refuse};
+use crate::exit::{refusal, refuse, shortfall};
 use crate::fields::Fields;
 use crate::host::process::Process;
 use crate::host::{files, program};
@@ -24,9 +25,6 @@ const PROMOTING: &str = "promoting the server";
 /// The archive may have been lost together with the primary. The announced loss counts on nothing from there.
 const ARCHIVE_PATIENCE: Duration = Duration::from_secs(10);
 const WAKE_INTERVAL: Duration = Duration::from_millis(100);
-const END_BLOCKING_QUERIES: &str = "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity
-    WHERE backend_type = 'client backend' AND xact_start < now() - interval '1s' AND pg_is_in_recovery() AND EXISTS (SELECT FROM pg_stat_activity
-      WHERE backend_type = 'startup' AND (wait_event_type IN ('Lock', 'BufferPin') OR wait_event LIKE 'RecoveryConflict%'))";
 
 pub(super) fn promote(side: &Side) -> Result<()> {
     if side.server()?.is_none() {
@@ -53,6 +51,10 @@ fn prepare_and_promote(side: &Side, progress: &mut Progress) -> Result<()> {
         if let Some(why) = low_limit(&settings, &Control::read(side)?.limits)? {
             return Err(refusal(why));
         }
+    }
+    let session = require_announced(side, session, progress)?;
+    if let Some(session) = &session {
+        let settings = session.settings()?;
         for error in [keep_log(side, session), stop_waiting(side, session, &settings)]
             .into_iter()
             .filter_map(Result::err)
@@ -61,7 +63,7 @@ fn prepare_and_promote(side: &Side, progress: &mut Progress) -> Result<()> {
         }
     }
     let trouble = match await_promotion(side, session.as_ref(), progress) {
-        Ok(is_promoted) => (!is_promoted).then(|| "the archive does not answer".to_owned()),
+        Ok(is_promoted) => (!is_promoted).then(|| "its replay stands still".to_owned()),
         Err(error) if may_have_died_of_archive(side)? => Some(format!("{error:#}")),
         Err(error) => return Err(error),
     };
@@ -71,7 +73,9 @@ fn prepare_and_promote(side: &Side, progress: &mut Progress) -> Result<()> {
         launcher.shut_down(Duration::ZERO)?;
         let promoted = launcher.without_archive(|| {
             launcher.start(None, || Ok(()))?;
-            await_promotion(side, None, &mut Progress::begin(PROMOTING, None))
+            let progress = &mut Progress::begin(PROMOTING, None);
+            let session = require_announced(side, Session::local(side)?.ok(), progress)?;
+            await_promotion(side, session.as_ref(), progress)
         });
         anyhow::ensure!(
             promoted?,
@@ -79,6 +83,25 @@ fn prepare_and_promote(side: &Side, progress: &mut Progress) -> Result<()> {
         );
     }
     Ok(())
+}
+
+/// Returns once the standby has applied all that Baton has announced. A restart ends what may hold it up, and lets `status` show its true position.
+fn require_announced(
+    side: &Side,
+    session: Option<Session>,
+    progress: &mut Progress,
+) -> Result<Option<Session>> {
+    let Some(announced) = side.values.announced_position() else { return Ok(session) };
+    let Some(why) = replay::apply(side, session.as_ref(), announced, progress)? else { return Ok(session) };
+    eprintln!("warning: the server restarts without its restore_command: {why}");
+    let launcher = Launcher::find(side)?;
+    launcher.shut_down(Duration::ZERO)?;
+    launcher.without_archive(|| launcher.start(None, || Ok(())))?;
+    let session = Session::local(side)?.ok();
+    match replay::apply(side, session.as_ref(), announced, progress)? {
+        None => Ok(session),
+        Some(why) => Err(shortfall(format!("{why}; Baton measures the loss again"))),
+    }
 }
 
 /// A primary that dies while it archives leaves a short file. A standby passes over that, but its promotion does not.
@@ -105,7 +128,7 @@ fn stop_waiting(side: &Side, session: &Session, settings: &Fields) -> Result<()>
     names.try_for_each(|name| session.replace_setting(name, "", settings.get(name)))
 }
 
-/// False if the server hangs in its `restore_command`, and is still a standby.
+/// False if the server is still a standby, and only a restart can end what holds it up: its `restore_command`, or a query while no connection is free.
 fn await_promotion(side: &Side, session: Option<&Session>, progress: &mut Progress) -> Result<bool> {
     program::read(side.program("pg_ctl").args(["promote", "-W", "-D"]).arg(&side.data))?;
     let (mut looked, mut hangs) = (Instant::now(), false);
@@ -126,7 +149,7 @@ fn await_promotion(side: &Side, session: Option<&Session>, progress: &mut Progre
         }
         looked = Instant::now();
         let startup = side.process(&["startup"]);
-        let has_command = startup.is_some_and(|startup| !startup.children().is_empty());
+        let has_command = replay::is_fetching(side);
         let text = match (has_command, is_standby) {
             (true, true) => "the server waits for its restore_command",
             (true, false) => "the server waits for its recovery_end_command",
@@ -135,10 +158,8 @@ fn await_promotion(side: &Side, session: Option<&Session>, progress: &mut Progre
         // After the replay, the server recycles its old log, and may need a checkpoint.
         let checkpointer = side.process(&["checkpointer"]).filter(|_| !is_standby);
         progress.report(startup.into_iter().chain(checkpointer).map(Process::work).sum(), text);
-        if let Some(Ok(count @ 1..)) = session.map(|session| session.get::<u64>(END_BLOCKING_QUERIES)) {
-            println!("ended {count} transactions that held up the replay");
-        }
-        hangs = has_command && is_standby && progress.still_for() >= ARCHIVE_PATIENCE;
+        session.into_iter().for_each(replay::end_blocking_queries);
+        hangs = (has_command || session.is_none()) && is_standby && progress.still_for() >= ARCHIVE_PATIENCE;
         Ok(hangs)
     })?;
     Ok(!hangs)

@@ -12,10 +12,11 @@ use super::export::write_log;
 use super::findings::{self, Server};
 use super::history::{History, format_lsn, parse_lsn};
 use super::import::extend_log;
+use super::replay::goal;
 use super::server::{Phase, PidFile};
 use super::side::Side;
 use super::slots::Slot;
-use super::status::Answer;
+use super::status::{Answer, compare_log};
 use super::stored::Stored;
 use crate::rescue::{LogEnd, Transfer};
 
@@ -129,6 +130,36 @@ fn the_log_ends_after_its_last_whole_record_and_not_in_a_recycled_file() {
         assert_eq!((end, log.files_from(0).unwrap().len()), (Some(server.end()), 1));
         server.damage(control.checkpoint + 30);
         assert_eq!(log.end_after(control.checkpoint).unwrap(), Some(control.checkpoint));
+    }
+}
+
+#[test]
+fn a_promotion_may_lack_only_a_part_of_a_record() {
+    for server in VERSIONS.map(Recorded::of) {
+        let (Stored { log, control, .. }, whole) = (server.stored(), server.end());
+        assert_eq!(
+            [whole - 8, whole, whole + 8].map(|announced| goal(&log, whole, announced).unwrap()),
+            [Some(whole - 8), Some(whole), None]
+        );
+        let end = control.checkpoint;
+        server.damage(end + 30);
+        assert_eq!(
+            [end + 40, whole + 8].map(|announced| goal(&log, end, announced).unwrap()),
+            [Some(end), None]
+        );
+    }
+}
+
+#[test]
+fn a_log_is_rewritten_only_if_it_has_other_bytes_where_it_was_seen() {
+    for server in VERSIONS.map(Recorded::of) {
+        let (log, end) = (server.stored().log, server.end());
+        let seen = format!("{}:{}", end - 8, compare_log(&log, end - 8, "")[0].1);
+        let is_rewritten =
+            |seen: &str| compare_log(&log, end, seen).iter().any(|(name, _)| *name == "rewritten");
+        assert!(!is_rewritten(&seen) && !is_rewritten(&format!("{}:7", end - SEGMENT_BYTES)));
+        server.damage(end - 20);
+        assert!(is_rewritten(&seen));
     }
 }
 

@@ -1,11 +1,13 @@
 //! The verb `status`.
 
 use anyhow::Result;
+use baton_plan::managed::SEEN_LOG;
 use serde::Deserialize;
 
 use super::conninfo::Conninfo;
 use super::history::History;
 use super::launcher::Launcher;
+use super::layout::LOG;
 use super::leftovers;
 use super::server::Phase;
 use super::session::{NoLogin, Session};
@@ -13,6 +15,7 @@ use super::side::{STANDBY_SIGNAL, Side};
 use super::slots::{self, copy_name};
 use super::stored::{Stored, find_log};
 use super::synchronous::Waiting;
+use super::wal::Log;
 use crate::call::Address;
 use crate::call::Outputs;
 use crate::exit::refuse;
@@ -70,20 +73,19 @@ impl Answer {
 
     /// The host that a standby follows. A copy of a pair may reach its primary by any way.
     pub(super) fn followed(&self, side: &Side) -> Option<String> {
-        if let Some(source) = self.source.as_ref().filter(|_| !side.names_copies()) {
+        let (region, login) = (side.values.get("region"), Conninfo::parse(&self.conninfo).ok());
+        let name = login.as_ref().and_then(|login| login.get("application_name"));
+        if side.names_standbys() && name != Some(&side.standby_name(region)) {
+            return None;
+        } else if let Some(source) = self.source.as_ref().filter(|_| !side.names_copies()) {
             return Some(source.host.clone());
         }
-        let (primary, login, name) = (
-            side.values.primary().ok()?,
-            Conninfo::parse(&self.conninfo).ok()?,
-            copy_name(side.values.get("region")),
-        );
-        let has_name = login.get("application_name") == Some(&name) || !side.names_copies();
+        let primary = side.values.primary().ok()?;
         let streams = self
             .source
             .as_ref()
-            .is_some_and(|source| source.is(&primary) && source.slot.as_ref() == Some(&name));
-        (has_name && (streams || self.is_delaying && login.names(&primary))).then_some(primary.host)
+            .is_some_and(|source| source.is(&primary) && source.slot == Some(copy_name(region)));
+        (streams || self.is_delaying && login?.names(&primary)).then_some(primary.host)
     }
 
     /// Its history, and the position that it would have as the primary.
@@ -179,6 +181,16 @@ fn of_unreachable(side: &Side) -> Result<Outputs> {
     Ok([of_files(side, "standby")?, vec![("follows", side.is_receiving().to_string())]].concat())
 }
 
+/// A log that is gone or cannot be read proves nothing.
+pub(super) fn compare_log(log: &Log, position: u64, seen: &str) -> Outputs {
+    let checksum = |position: u64| log.checksum(position).ok().flatten().map(|sum| sum.to_string());
+    let differs = seen
+        .split_once(':')
+        .and_then(|(at, sum)| Some(checksum(at.parse().ok().filter(|at| *at <= position)?)? != sum));
+    let rewritten = (differs == Some(true)).then(|| ("rewritten", true.to_string()));
+    checksum(position).map(|sum| ("checksum", sum)).into_iter().chain(rewritten).collect()
+}
+
 fn of_running(side: &Side, session: &Session) -> Result<Outputs> {
     let answer = Answer::of(session)?;
     // A promotion removes the file before it ends the recovery, and a restore to a point in time may have none.
@@ -188,6 +200,11 @@ fn of_running(side: &Side, session: &Session) -> Result<Outputs> {
     let (history, position) = answer.standing(side)?;
     let mut outputs = role(if answer.is_standby { "standby" } else { "primary" });
     outputs.extend([("position", position.to_string()), ("lineage", history.lineage(answer.system()))]);
+    if !answer.is_standby {
+        let Answer { segment_bytes, page_bytes, .. } = answer;
+        let log = Log { directory: side.file(LOG), history, segment_bytes, page_bytes };
+        outputs.extend(compare_log(&log, position, side.values.variable(SEEN_LOG)));
+    }
     outputs.extend(answer.committed.map(|number| ("committed", number.to_string())));
     outputs.extend((answer.flushes_late == Some(true)).then(|| ("rescuable", "most".to_owned())));
     if answer.is_standby {

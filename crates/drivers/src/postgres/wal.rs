@@ -154,6 +154,31 @@ impl Log {
         Ok((0..rest.len()).step_by(ALIGNMENT as usize).any(is_record))
     }
 
+    /// The checksum of the last bytes before a flushed position. `None` if their page is gone.
+    pub(super) fn checksum(&self, position: u64) -> Result<Option<u32>> {
+        const BYTES: usize = 256;
+        let address = position.saturating_sub(1) / self.page_bytes * self.page_bytes;
+        let end = (position - address) as usize;
+        Ok(self.page(address)?.map(|page| crc32c::crc32c(&page[end.saturating_sub(BYTES)..end])))
+    }
+
+    /// Where the record that begins at the end of the valid log would end. Without such a record, that end itself.
+    pub(super) fn end_of_partial_record(&self, end: u64) -> Result<u64> {
+        let Some(page) = self.page(end - end % self.page_bytes)? else { return Ok(end) };
+        let header = if end.is_multiple_of(self.segment_bytes) { FIRST_PAGE_HEADER } else { PAGE_HEADER };
+        let length = u64::from(read_u32(&page, (end % self.page_bytes).max(header) as usize).unwrap_or(0));
+        let (mut position, mut left) = (end, length);
+        while left > 0 {
+            if position.is_multiple_of(self.page_bytes) {
+                position +=
+                    if position.is_multiple_of(self.segment_bytes) { FIRST_PAGE_HEADER } else { PAGE_HEADER };
+            }
+            let taken = left.min(self.page_bytes - position % self.page_bytes);
+            (position, left) = (position + taken, left - taken);
+        }
+        Ok(position)
+    }
+
     /// False for the remains of a recycled file, and for a record after one that is longer than a segment.
     fn is_near_previous(&self, record: &Record) -> bool {
         record.start.checked_sub(record.previous()).is_some_and(|distance| distance <= self.segment_bytes)
