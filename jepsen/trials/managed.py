@@ -105,6 +105,23 @@ def synchronous(shop: Shop) -> None:
 
 
 @group.trial(REWINDS)
+def unattended_restart(shop: Shop) -> None:
+    """An upgrade of packages restarts all programs on the primary's host."""
+    shop.manage()
+    for pause_s in (0, 1, 1.5, 2):
+        for role in ("agent", "keeper", "coordinator"):
+            shop.world.processes[role, "east"].terminate()
+        shop.east.control("stop", "-m", "fast")
+        for role in ("coordinator", "keeper", "agent"):
+            shop.world.processes[role, "east"].wait()
+            if role == "agent":
+                time.sleep(pause_s)
+            shop.world.spawn(role, "east")
+        shop.east.control("start", check=False)
+        shop.await_whole()
+
+
+@group.trial(REWINDS)
 def leader_killed_between_verbs(shop: Shop) -> None:
     """The timeline counts the promotions."""
     shop.manage()
@@ -280,7 +297,7 @@ def point_in_time(shop: Shop) -> None:
         (shop.west.data / "postgresql.auto.conf").write_text(settings)
         shop.west.start()
         wait_for("the end of the replay", lambda: shop.west.sql("SELECT pg_is_wal_replay_paused()") == "t")
-        preview = shop.cluster.json("service", "move", "shop", "--to", "west", "--accept-loss", "--dry-run")
+        preview = wait_for("a new `status`", lambda: shop.cluster.json("service", "move", "shop", "--to", "west", "--accept-loss", "--dry-run"))
         assert [(one["status"], one["run"]) for one in preview["moves"]] == [("planned", None)], preview
         shop.cluster.baton("service", "move", "shop", "--to", "west", "--accept-loss", "--wait")
         shop.cluster.baton("service", "resume", "shop")

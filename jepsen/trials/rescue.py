@@ -1,5 +1,6 @@
 """A primary dies while its copy is behind, and its host lives. `scripts/failovers stories --rescues` has the other faults of such a server."""
 
+import shutil
 from pathlib import Path
 from typing import Any
 
@@ -70,10 +71,14 @@ def lose_nothing(store: Store[Any]) -> None:
     assert rejoin(store)
 
 
-def stall_in_transaction(store: Store[Any]) -> None:
+def stall_after_some_bytes(store: Store[Any]) -> None:
     manage(store)
     rule = f"iifname east oifname west tcp sport {store.east.port} quota over 1500 kbytes drop"
     run("nft", f"table ip stalled {{ chain links {{ type filter hook forward priority 0; {rule}; }}; }}")
+
+
+def stall_in_transaction(store: Store[Any]) -> None:
+    stall_after_some_bytes(store)
     store.east.write_bulk(3)
     store.client.await_writes(10)
 
@@ -132,6 +137,62 @@ def cut_transaction_and_lost_host(store: Store[MySql]) -> None:
     store.world.power_off("east")
     assert await_failover(store)["rescued_bytes"] == 0
     assert "deferring to exit" not in (ROOT / "server-west.log").read_text()
+
+
+@group.trial(MySql, needs=(*mysql.NEEDS,))
+def cut_xa_transaction(store: Store[MySql]) -> None:
+    """An applier cannot roll back half of it."""
+    store.east.sql("CREATE TABLE shop.xa (id int PRIMARY KEY, line longblob)")
+    stall_after_some_bytes(store)
+    rows = "; ".join(f"INSERT INTO shop.xa VALUES ({number}, REPEAT('x', 100000))" for number in range(30))
+    store.east.sql(f"XA START 'a'; {rows}; XA END 'a'; XA PREPARE 'a'; XA COMMIT 'a'")
+    store.client.await_writes(10)
+    store.east.spoil()
+    assert await_failover(store)["announced_loss_ms"] == 0 and not store.client.lost(store.west)
+    assert store.west.sql("SELECT count(*) FROM shop.xa") == "30"
+
+
+@group.trial(MySql, needs=(*mysql.NEEDS,))
+def log_that_is_not_applied(store: Store[MySql]) -> None:
+    """The applier fails on the rescued log only after `status` has counted that."""
+    store.east.sql("CREATE TABLE shop.odd (id int PRIMARY KEY)")
+    manage(store)
+    wait_for("the table", lambda: store.west.sql("SHOW TABLES IN shop LIKE 'odd'"))
+    store.west.sql("SET GLOBAL super_read_only = OFF; SET sql_log_bin = 0; INSERT INTO shop.odd VALUES (1); SET GLOBAL super_read_only = ON")
+    fall_behind(store)
+    store.east.write_bulk(25)
+    store.east.sql("INSERT INTO shop.odd VALUES (1)")
+    store.client.await_writes(10)
+    store.east.spoil()
+    assert await_failover(store)["announced_loss_ms"] > 0 and store.client.lost(store.west)
+
+
+@group.trial(Postgres, needs=(*postgres.NEEDS,))
+def older_segment_in_the_archive(store: Store[Postgres]) -> None:
+    """A standby prefers the segment from its `restore_command`, which is slow and lacks the rescued log."""
+    archive = make_folder(ROOT / "archive")
+    command = f"sleep 0.5; cp {archive}/%f %p"
+    manage(store)
+    store.west.set("restore_command", command)
+    fall_behind(store)
+    for segment in store.west.data.glob("pg_wal/0*"):
+        shutil.copy(segment, archive)
+    run("chmod", "-R", "a+r", archive)
+    store.east.spoil()
+    assert await_failover(store)["announced_loss_ms"] == 0 and not store.client.lost(store.west)
+    wait_for("its own command", lambda: store.west.sql("SHOW restore_command") == command)
+
+
+@group.trial(Postgres, needs=(*postgres.NEEDS,))
+def paused_replay(store: Store[Postgres]) -> None:
+    """The standby applies all log before its promotion, although it is delayed and paused."""
+    manage(store)
+    store.west.set("recovery_min_apply_delay", "1h")
+    store.west.sql("SELECT pg_wal_replay_pause()")
+    fall_behind(store)
+    store.east.spoil()
+    assert await_failover(store)["announced_loss_ms"] == 0 and not store.client.lost(store.west)
+    wait_for("its own delay", lambda: store.west.sql("SHOW recovery_min_apply_delay") == "1h")
 
 
 @group.trial(Postgres, needs=(*postgres.NEEDS,))

@@ -232,3 +232,19 @@ def released_keepers(shop: Shop) -> None:
     shop.world.spawn("keeper", "north")
     shop.await_whole(*REGIONS)
     assert len(shop.client.errors) == errors, shop.client.errors
+
+
+@group.trial()
+def rescued_from_a_replica(shop: Shop) -> None:
+    """Only north has the last writes of a lost primary, and it may never take over."""
+    shop.keep(*REGIONS)
+    shop.apply(*REGIONS, never="north")
+    shop.await_whole("east", "west", "north")
+    shop.world.stall("east", 5432, ["west"])
+    shop.client.await_writes(20)
+    shop.client.await_rows(shop.servers["north"])
+    rows = shop.servers["north"].rows()
+    assert not rows <= shop.servers["west"].rows()
+    shop.world.power_off("east")
+    shop.await_copies("west", "north")
+    assert rows <= shop.servers["west"].rows()
