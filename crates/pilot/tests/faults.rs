@@ -243,6 +243,9 @@ impl World {
                 self.hosts[side].server = Server::default()
             }
             OlderDisk(side) | OlderDiskAndRestart(side) if self.hosts[side].server.lineage.is_some() => {
+                let service = self.state.managed("shop", self.now()).expect("a service");
+                self.ledger.has_changed_before_start |=
+                    service.role(REGIONS[side]) == Some(Role::Stopped) && service.is_whole(REGIONS[side]);
                 let server = &mut self.hosts[side].server;
                 server.log.truncate(OLD_COMMITS);
                 let runs = server.runs && fault == OlderDiskAndRestart(side);

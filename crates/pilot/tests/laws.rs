@@ -78,6 +78,8 @@ pub(crate) struct Ledger {
     pub(crate) has_accepted_loss: bool,
     /// A person has allowed a side to discard commits.
     pub(crate) has_consent: bool,
+    /// The disk of the primary has changed after the `status` on which its start relies.
+    pub(crate) has_changed_before_start: bool,
     has_started_by_hand: bool,
     has_promoted: bool,
     pub(crate) harm: Option<Harm>,
@@ -129,7 +131,8 @@ impl World {
 
     /// A primary that restarts with older data can pass its old position while further faults hide it.
     fn may_hide_loss(&self) -> bool {
-        self.story.len() > 2 && self.has(|fault| matches!(fault, Fault::OlderDiskAndRestart(_)))
+        let has_restarted = self.has(|fault| matches!(fault, Fault::OlderDiskAndRestart(_)));
+        self.story.len() > 2 && (has_restarted || self.ledger.has_changed_before_start)
     }
 
     pub(crate) fn judge_commit(&mut self, commit: Commit) {

@@ -85,8 +85,8 @@ pub(super) fn start_copy<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
 
 pub(super) fn follow<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
     let service = &facts.service;
-    // A run that hangs must not hide a side from the comparison with a writer that has lost data.
-    if !facts.is_sound() && !facts.has_lost_data() {
+    // A run that hangs must not hide a side from the comparison with a primary that has lost data, or cannot start.
+    if !facts.is_sound() && !facts.has_lost_data() && !facts.has_just_failed(Job::Start, facts.writer) {
         return Pass;
     }
     if let Some(verdict) = cancel_obsolete(facts, region) {
