@@ -119,7 +119,11 @@ impl<'a> Facts<'a> {
         let is_coming_up = self.is_busy(writer, Job::Start)
             || self.is(writer, Role::Starting)
             || self.is(writer, Role::Primary);
-        let has_failed = self.has_just_failed(Job::Start, writer) || self.has_failed_promotion(writer);
+        // A crash can hide the result of the promotion after a restart. Only another start shows it, and no rescue is possible before.
+        let is_in_place = self.streak(Job::Move, writer).first().is_some_and(|last| last.task.from == writer);
+        let is_hidden = is_in_place && self.service.record.is_promoting();
+        let has_failed =
+            self.has_just_failed(Job::Start, writer) || self.has_failed_promotion(writer) && !is_hidden;
         !is_coming_up && (has_failed || self.keeps_crashing())
     }
 

@@ -191,14 +191,16 @@ fn a_primary_whose_log_was_cut_stays_closed_although_its_start_passes_the_old_po
 
 #[test]
 fn a_crash_just_after_the_promotion_of_a_restarted_primary_loses_nothing() {
-    let mut world = behind(since::RESCUE, Setting::Guarded, 2000, &[Crash(0)]);
-    let is_promoted = (0..100).any(|_| {
-        world.tick();
-        world.accepts(0)
-    });
-    assert!(is_promoted && world.strike(Crash(0)));
-    world.wait(30_000);
-    assert_eq!((world.commits(0), world.ledger.lost_ms), (true, 0));
+    for status_fails in [false, true] {
+        let mut world = behind(version(), Setting::Guarded, 2000, &[Crash(0)]);
+        world.until(|world| world.accepts(0));
+        assert!(world.strike(Crash(0)));
+        world.hosts[0].server.hangs = status_fails;
+        world.until(|world| world.state.managed("shop", world.now()).unwrap().record.ended.len() == 2);
+        world.hosts[0].server.hangs = false;
+        world.wait(30_000);
+        assert_eq!((world.commits(0), world.ledger.lost_ms), (true, 0), "{status_fails}");
+    }
 }
 
 #[test]
