@@ -1,6 +1,7 @@
 """Managed services with more than two sides, and changes of their sides."""
 
 import os
+import re
 from pathlib import Path
 
 from lab.client import Client
@@ -56,7 +57,8 @@ class Shop:
         assert not self.client.lost(self.servers[primary])
 
     def await_names(self, primary: str, names: str) -> None:
-        wait_for(f"commits that wait for {names}", lambda: self.servers[primary].sql("SHOW synchronous_standby_names") == f"ANY 1 ({names})")
+        """`names` is a regular expression."""
+        wait_for(f"commits that wait for {names}", lambda: re.fullmatch(rf"ANY 1 \({names}\)", self.servers[primary].sql("SHOW synchronous_standby_names")))
 
     def slots(self, region: str) -> set[str]:
         return set(self.servers[region].sql("SELECT slot_name FROM pg_replication_slots").split())
@@ -79,7 +81,9 @@ def added_and_removed(shop: Shop) -> None:
     shop.cluster.await_problem("shop", "baton keeper --region north")
     shop.keep("north")
     shop.await_whole("east", "west", "north")
-    shop.await_names("east", "baton_north,baton_west")
+    # A side that is added has a server number.
+    names = {"north": r"baton_north\$\d+", "west": "baton_west"}
+    shop.await_names("east", ",".join(names.values()))
     assert len(shop.client.errors) == errors, shop.client.errors
 
     wait_for("a service that survives each region", lambda: [one["ready"] for one in shop.if_lost().values()] == [True] * 3)
@@ -93,7 +97,7 @@ def added_and_removed(shop: Shop) -> None:
     primary = wait_for("the failover", lambda: next((region for region in marks if shop.client.side() == region), None))
     (copy,) = marks.keys() - {primary}
     shop.await_copies(primary, copy)
-    shop.await_names(primary, f"baton_{copy}")
+    shop.await_names(primary, names[copy])
     assert marks[copy].read_text() == marks[copy].parent.name
     assert shop.slots(primary) == {"baton_east", f"baton_{copy}"}
 
