@@ -578,7 +578,7 @@ pub enum Command {
         /// What it has printed last.
         report: managed::ProgressReport,
     },
-    /// The leader has tried to give a copy the log of the writer.
+    /// The leader has tried to give a copy the log of the primary.
     RecordRescue {
         /// The service.
         service: String,

@@ -45,7 +45,7 @@
 //! | What fires a trigger? Why does a repeated alert fire only once? | `triggers/alerts`; `apply/triggers/signal`, `silence`, `watch`, `service` |
 //! | When does a trigger start a run, ask, or hold back? | `apply/triggers/fire`, `held`; after a failed run, `repeat` |
 //! | Does a side serve? May it be stopped? When does an outage call a person? | `services/standing`; `guard/successor`; `apply/services/outage` |
-//! | Who is the writer of a managed service? What would its copy lose? Which of its steps are refused? | `managed`; `services/managed`; `schedule/guard/managed` |
+//! | Who is the primary of a managed service? What would its copy lose? Which of its steps are refused? | `managed`; `services/managed`; `schedule/guard/managed` |
 //! | When did an outage begin, and which runs belong to it? What is a gap of a canary? | `clients`; `apply/services/clients` |
 //! | Which services move where, and in which order? Which questions do they share? | `services/selection`, `moves`; `run/view/moving`, `apply/triggers/shared_questions` |
 //! | Which corrections of a run are allowed? | `apply/decide/correct`, `differences`, `corrected_approvals` |

@@ -6,14 +6,14 @@
 //! |---|---|
 //! | `status` | the answer of the verb `status` |
 //! | `progress` | how far a long verb has come |
-//! | `history` | the positions of the writer, and what a copy would lose |
-//! | `fallback` | what a side would lose that has not followed the new writer yet |
+//! | `history` | the positions of the primary, and what a copy would lose |
+//! | `fallback` | what a side would lose that has not followed the new primary yet |
 //! | `succession` | the phases of a change of the primary |
-//! | `rescue` | the transfers of the writer's log to a copy |
+//! | `rescue` | the transfers of the primary's log to a copy |
 //! | `restart` | how far the restart of all sides has come |
 //! | `state` | the record of one service |
 //! | `share` | the traffic of a side of an active-active service |
-//! | `answers` | what an answer of `status` proves: who the writer is, and whose data counts |
+//! | `answers` | what an answer of `status` proves: who the primary is, and whose data counts |
 //! | `changes` | what files, runs and people change in the record |
 //! | `topology` | the kinds of managed services |
 //! | `next` | the step with which a person continues |

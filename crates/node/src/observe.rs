@@ -190,7 +190,7 @@ fn service_metrics(state: &State) -> Vec<Metric> {
             unmeasured.push(Sample { labels: vec![service()], value: share(unmeasured_ms, watched_ms) });
         }
         if let Some(managed) = state.managed(name, now).filter(|managed| managed.file.has_data()) {
-            let copies = managed.file.sides.iter().filter(|side| managed.writer() != Some(&side.region));
+            let copies = managed.file.sides.iter().filter(|side| managed.primary() != Some(&side.region));
             loss.extend(copies.filter_map(|side| {
                 let labels = vec![service(), ("region", side.region.clone())];
                 Some(Sample { labels, value: count(managed.loss_ms(&side.region)?) / 1e3 })

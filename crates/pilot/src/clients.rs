@@ -148,11 +148,11 @@ fn is_measured(health: Health, results: &[CanaryResult]) -> bool {
     !is_refused && !matches!(health, Health::Unknown | Health::Paused)
 }
 
-/// The last write of the canary, if it tests the writer's claim of synchronous commit.
+/// The last write of the canary, if it tests the primary's claim of synchronous commit.
 fn test_of_claim(facts: &Facts<'_>, samples: &[Sample]) -> Option<ClientNews> {
     let traces = samples.iter().map(|sample| &sample.trace).filter(|trace| trace.counts_writes);
     let times = traces.filter_map(|trace| {
-        let last = trace.spans.iter().rfind(|span| span.target == facts.writer)?;
+        let last = trace.spans.iter().rfind(|span| span.target == facts.primary)?;
         Some(trace.stamp(last.sent_ago_ms.saturating_add(TRANSIT_MS)).time_ms)
     });
     let sent_ms = times.max()?;

@@ -1,4 +1,4 @@
-//! The condition of the writer. Rows, health and advice all read it, and none of them judges again.
+//! The condition of the primary. Rows, health and advice all read it, and none of them judges again.
 
 use baton_engine::clients::CanaryFailure;
 use baton_engine::managed::{Commits, Role, SideState};
@@ -7,15 +7,15 @@ use baton_plan::managed::Job;
 
 use crate::facts::{Facts, MINUTE_MS};
 
-/// A writer that seems to serve is replaced after canaries in this many regions have failed for this long.
+/// A primary that seems to serve is replaced after canaries in this many regions have failed for this long.
 const MIN_WITNESSES: usize = 2;
 const UNSERVED_MS: u64 = 15_000;
 /// This much of that time must follow the last start of its server.
 const WARM_UP_MS: u64 = 5000;
-/// The loss that Baton must assume when it replaces a writer that hangs, because that may still take writes.
+/// The loss that Baton must assume when it replaces a primary that hangs, because that may still take writes.
 pub const HANG_LOSS_MS: u64 = UNSERVED_MS + 5000;
 
-/// Whether clients reach the writer, by its lease and its `status`.
+/// Whether clients reach the primary, by its lease and its `status`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Condition {
     /// It is closed, or is no primary.
@@ -27,7 +27,7 @@ pub(crate) enum Condition {
     Open(Requests),
 }
 
-/// What becomes of the requests to a writer that is not known to be down.
+/// What becomes of the requests to a primary that is not known to be down.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Requests {
     /// Nothing shows that they fail.
@@ -40,7 +40,7 @@ pub(crate) enum Requests {
 
 impl Condition {
     pub(crate) fn of(facts: &Facts<'_>) -> Condition {
-        let (service, writer) = (&facts.service, facts.writer);
+        let (service, primary) = (&facts.service, facts.primary);
         let requests = if facts.witnesses().count() >= MIN_WITNESSES {
             Requests::Hopeless
         } else if facts.commits() == Some(Commits::Blocked) || facts.fails_clients() {
@@ -49,14 +49,14 @@ impl Condition {
             Requests::Served
         };
         let is_promoting = service.record.is_promoting();
-        match (facts.ports(writer), service.role(writer)) {
+        match (facts.ports(primary), service.role(primary)) {
             (Ports::Closed | Ports::Following | Ports::RunOut | Ports::Down, _) => Condition::Down,
             (_, Some(Role::Stopped | Role::Standby | Role::Starting)) => Condition::Down,
             // Its promotion may have succeeded after its agent fell silent.
-            (Ports::Serving, _) if is_promoting && !service.has_agent(writer) => Condition::Unseen(requests),
+            (Ports::Serving, _) if is_promoting && !service.has_agent(primary) => Condition::Unseen(requests),
             _ if is_promoting => Condition::Down,
             (Ports::Serving, _) | (Ports::Unwatched, Some(Role::Primary)) => Condition::Open(requests),
-            _ if !facts.has_data() && service.asked_agent(writer).is_none() => Condition::Gone(requests),
+            _ if !facts.has_data() && service.asked_agent(primary).is_none() => Condition::Gone(requests),
             _ => Condition::Unseen(requests),
         }
     }
@@ -90,49 +90,50 @@ impl Condition {
 }
 
 impl<'a> Facts<'a> {
-    /// Whether the writer is open, and its own present answer says that it has all data.
+    /// Whether the primary is open, and its own present answer says that it has all data.
     pub(crate) fn is_sound(&self) -> bool {
-        self.condition.is_open() && self.is(self.writer, Role::Primary) && !self.has_lost_data()
+        self.condition.is_open() && self.is(self.primary, Role::Primary) && !self.has_lost_data()
     }
 
-    /// Whether a person should give up the commits of a side. Without a sound writer, it may be the last side with data.
+    /// Whether a person should give up the commits of a side. Without a sound primary, it may be the last side with data.
     pub(crate) fn may_discard(&self, region: &str) -> bool {
         self.side(region).has_own_commits()
             && self.is_sound()
             && self.state.shared_server(self.service.name).is_none()
     }
 
-    /// Whether the writer runs, and lacks data that it had.
+    /// Whether the primary runs, and lacks data that it had.
     pub(crate) fn has_lost_data(&self) -> bool {
         self.has_data()
-            && self.is_running(self.writer)
-            && !self.service.is_whole(self.writer)
+            && self.is_running(self.primary)
+            && !self.service.has_all_data(self.primary)
             && !self.service.record.is_promoting()
     }
 
-    /// Whether the writer has had its chance: a minute, one start that failed, or three crashes in ten minutes.
-    pub(crate) fn has_had_its_chance(&self) -> bool {
-        let writer = self.writer;
+    /// Whether the primary has had its chance: a minute, one start that failed, or three crashes in ten minutes.
+    pub(crate) fn is_restart_budget_spent(&self) -> bool {
+        let primary = self.primary;
         if self.is_overdue() || self.condition.is_hopeless() || self.has_lost_data() {
             return true;
         }
-        let is_coming_up = self.is_busy(writer, Job::Start)
-            || self.is(writer, Role::Starting)
-            || self.is(writer, Role::Primary);
+        let is_coming_up = self.is_busy(primary, Job::Start)
+            || self.is(primary, Role::Starting)
+            || self.is(primary, Role::Primary);
         // A crash can hide the result of the promotion after a restart. Only another start shows it, and no rescue is possible before.
-        let is_in_place = self.streak(Job::Move, writer).first().is_some_and(|last| last.task.from == writer);
+        let is_in_place =
+            self.streak(Job::Move, primary).first().is_some_and(|last| last.task.from == primary);
         let is_hidden = is_in_place && self.service.record.is_promoting();
         let has_failed =
-            self.has_just_failed(Job::Start, writer) || self.has_failed_promotion(writer) && !is_hidden;
+            self.has_just_failed(Job::Start, primary) || self.has_failed_promotion(primary) && !is_hidden;
         !is_coming_up && (has_failed || self.keeps_crashing())
     }
 
-    /// Whether time alone makes a writer that does not serve need a successor.
+    /// Whether time alone makes a primary that does not serve need a successor.
     pub(crate) fn is_failing_over_soon(&self) -> bool {
         !self.condition.is_open() || self.canary.witnesses().count() >= MIN_WITNESSES
     }
 
-    /// The senders that were not served for long enough, while the writer was open and nobody committed.
+    /// The senders that were not served for long enough, while the primary was open and nobody committed.
     fn witnesses(&self) -> impl Iterator<Item = &'a CanaryFailure> {
         self.canary.witnesses().filter(|failure| {
             let Some(quiet_ms) = self.service.quiet_since_ms() else { return false };
@@ -144,11 +145,11 @@ impl<'a> Facts<'a> {
     /// Whether the canary is not served, and `status` shows no commit of another client either.
     pub(crate) fn fails_clients(&self) -> bool {
         let is_quiet =
-            |writer: &SideState| self.now_ms > writer.committed_ms + 2 * self.service.file.interval_ms;
-        self.canary.outage().is_some() && self.service.record.sides.get(self.writer).is_some_and(is_quiet)
+            |primary: &SideState| self.now_ms > primary.committed_ms + 2 * self.service.file.interval_ms;
+        self.canary.outage().is_some() && self.service.record.sides.get(self.primary).is_some_and(is_quiet)
     }
 
-    /// Whether the regions that the writer does not serve reach this side. A refusal is enough if its server does not run yet, or Baton has closed it.
+    /// Whether the regions that the primary does not serve reach this side. A refusal is enough if its server does not run yet, or Baton has closed it.
     pub(crate) fn would_help(&self, region: &str) -> bool {
         let has_address = self.service.file.side(region).and_then(|side| side.address()).is_some();
         let should_listen = self.has_data() && self.service.is_open(region);
@@ -162,13 +163,13 @@ impl<'a> Facts<'a> {
         self.outage_ms() >= MINUTE_MS
     }
 
-    /// For how long the writer has not been known to serve.
+    /// For how long the primary has not been known to serve.
     pub(crate) fn outage_ms(&self) -> u64 {
         let record = self.service.record;
-        let since_ms = match (record.down_since, self.condition, record.sides.get(self.writer)) {
+        let since_ms = match (record.down_since, self.condition, record.sides.get(self.primary)) {
             (Some(since), ..) => since.time_ms,
             (_, Condition::Down | Condition::Open(_), _) => self.now_ms,
-            (.., Some(writer)) => writer.heard_ms(),
+            (.., Some(primary)) => primary.heard_ms(),
             (.., None) => record.sides.values().map(|side| side.changed_ms).max().unwrap_or(0),
         };
         self.now_ms.saturating_sub(since_ms)

@@ -18,7 +18,7 @@ pub(crate) struct Facts<'a> {
     pub(crate) canary: Results<'a>,
     pub(crate) now_ms: u64,
     /// Empty while it is not known.
-    pub(crate) writer: &'a str,
+    pub(crate) primary: &'a str,
     pub(crate) condition: Condition,
 }
 
@@ -29,7 +29,7 @@ impl<'a> Facts<'a> {
             state,
             canary: Results::of(state, name)?,
             now_ms: service.now.time_ms,
-            writer: service.writer().unwrap_or_default(),
+            primary: service.primary().unwrap_or_default(),
             service,
             condition: Condition::Down,
         };
@@ -37,8 +37,8 @@ impl<'a> Facts<'a> {
         Some(facts)
     }
 
-    pub(crate) fn has_writer(&self) -> bool {
-        self.service.writer().is_some()
+    pub(crate) fn has_primary(&self) -> bool {
+        self.service.primary().is_some()
     }
 
     /// The regions of all sides, in the order of the file.
@@ -47,8 +47,8 @@ impl<'a> Facts<'a> {
     }
 
     pub(crate) fn others(&self) -> impl Iterator<Item = &'a str> + use<'a> {
-        let writer = self.writer;
-        self.regions().filter(move |region| *region != writer)
+        let primary = self.primary;
+        self.regions().filter(move |region| *region != primary)
     }
 
     pub(crate) fn side(&self, region: &str) -> &'a SideState {
@@ -73,9 +73,9 @@ impl<'a> Facts<'a> {
         self.service.lease_of(region).map(|(lease, side)| lease.health(side)).unwrap_or_default()
     }
 
-    /// Since when the lease has shown the same about the clients of the writer.
+    /// Since when the lease has shown the same about the clients of the primary.
     pub(crate) fn ports_since_ms(&self) -> u64 {
-        self.state.service(self.service.name).map_or(0, |(_, record)| record.ports_since_ms(self.writer))
+        self.state.service(self.service.name).map_or(0, |(_, record)| record.ports_since_ms(self.primary))
     }
 
     /// Whether it has data, and its keepers have no permit that counts.
@@ -89,10 +89,10 @@ impl<'a> Facts<'a> {
         leases.filter_map(|(lease, side)| lease.keeper(side)).all(|keeper| !keeper.has_permit())
     }
 
-    /// Since when nothing has changed about the writer or its ports.
+    /// Since when nothing has changed about the primary or its ports.
     pub(crate) fn settled_ms(&self) -> u64 {
-        let writer = self.service.record.sides.get(self.writer);
-        writer.map_or(0, |side| side.since_ms.max(side.changed_ms).max(self.ports_since_ms()))
+        let primary = self.service.record.sides.get(self.primary);
+        primary.map_or(0, |side| side.since_ms.max(side.changed_ms).max(self.ports_since_ms()))
     }
 
     pub(crate) fn holds_permit(&self, region: &str) -> bool {
@@ -113,8 +113,8 @@ impl<'a> Facts<'a> {
     }
 
     pub(crate) fn commits(&self) -> Option<Commits> {
-        if self.is(self.writer, Role::Primary) {
-            self.side(self.writer).status.as_ref()?.commits
+        if self.is(self.primary, Role::Primary) {
+            self.side(self.primary).status.as_ref()?.commits
         } else {
             None
         }
@@ -122,7 +122,7 @@ impl<'a> Facts<'a> {
 
     /// The copies for which commits wait, if `status` names them.
     pub(crate) fn awaited(&self) -> Option<&'a BTreeSet<String>> {
-        self.commits().and_then(|_| self.side(self.writer).status.as_ref()?.awaits.as_ref())
+        self.commits().and_then(|_| self.side(self.primary).status.as_ref()?.awaits.as_ref())
     }
 
     pub(crate) fn is_running(&self, region: &str) -> bool {

@@ -1,11 +1,11 @@
 //! Keeps managed services serving. It is pure: the replicated state and the time go in, and the health of a service, its
 //! problems and the next orders come out. The engine refuses an unsafe order, so a fault here can cause neither a second
-//! writer nor a loss that nobody has accepted.
+//! primary nor a loss that nobody has accepted.
 //!
 //! | question | file |
 //! |---|---|
 //! | What does Baton do next? | `table`; `verdict` has the reasons |
-//! | Does the writer serve? | `condition` |
+//! | Does the primary serve? | `condition` |
 //! | Does Baton wait, rescue, promote or ask? | `succession` |
 //! | Which side is the best candidate, or why does none qualify? | `candidates` |
 //! | What is known of the sides, of the runs, and of the services that it needs? | `facts`, `runs`, `needs` |

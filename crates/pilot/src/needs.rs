@@ -11,8 +11,9 @@ impl<'a> Facts<'a> {
         // Without a lease, the record counts a side as serving until its whole region is silent.
         let is_down = |need: &str| {
             let facts = Facts::of(self.state, need, self.service.now);
-            facts
-                .is_some_and(|need| !need.has_data() && need.has_writer() && need.condition.needs_successor())
+            facts.is_some_and(|need| {
+                !need.has_data() && need.has_primary() && need.condition.needs_successor()
+            })
         };
         needs
             .find(|need| self.state.serves(need) != Some(true) || self.state.is_moving(need) || is_down(need))

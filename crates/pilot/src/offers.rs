@@ -14,13 +14,13 @@ pub fn offers<'a>(state: &'a State, name: &str, now: Stamp) -> Vec<Next<'a>> {
     let Some(facts) = Facts::of(state, name, now) else { return Vec::new() };
     let name = facts.service.name;
     let cancel = Vec::from_iter(crate::restart::concern_of(&facts).map(|_| Next::CancelRestart(name)));
-    if facts.service.replaced_writer().is_some() {
+    if facts.service.replaced_primary().is_some() {
         Vec::new()
     } else if facts.service.record.pause.is_some() {
         vec![Next::Resume(name)]
     } else if facts.service.topology == Topology::ActiveActive {
         [cancel, shifts(&facts), vec![Next::Pause(name)]].concat()
-    } else if facts.has_writer() {
+    } else if facts.has_primary() {
         [cancel, moves(&facts), vec![Next::Pause(name)], sacrifices(&facts)].concat()
     } else {
         vec![Next::Pause(name)]
@@ -47,7 +47,7 @@ fn moves<'a>(facts: &Facts<'a>) -> Vec<Next<'a>> {
         facts.others().filter(|region| service.file.beside.is_none() && service.obstacle(region).is_none());
     let is_planned = facts.condition.serves() == Some(true);
     let is_refused =
-        |region: &str| is_planned && service.objection(region).or(service.objection(facts.writer)).is_some();
+        |region: &str| is_planned && service.objection(region).or(service.objection(facts.primary)).is_some();
     goals.filter(|region| !is_refused(region)).map(|region| Next::Enter(service.name, region)).collect()
 }
 
@@ -60,10 +60,10 @@ fn sacrifices<'a>(facts: &Facts<'a>) -> Vec<Next<'a>> {
         return all;
     }
     if choose(facts) == Some(Choice::Wait(Why::OldSnapshot)) {
-        all.push(Next::AcceptLoss(service.name, facts.writer));
+        all.push(Next::AcceptLoss(service.name, facts.primary));
     }
     let obstructed = facts.others().filter(|region| service.obstacle(region).is_some());
-    for region in obstructed.chain(facts.has_lost_data().then_some(facts.writer)) {
+    for region in obstructed.chain(facts.has_lost_data().then_some(facts.primary)) {
         let next = service.remedy(region, facts.obstacle_for_person(region));
         let is_sensible = match next {
             Next::AcceptLoss(..) => {
@@ -95,9 +95,9 @@ pub(crate) fn is_helping(facts: &Facts<'_>, rulings: &[Ruling<'_>]) -> bool {
             Why::Paused
             | Why::StateUnconfirmed
             | Why::AutomationOff
-            | Why::WriterUnknown
+            | Why::PrimaryUnknown
             | Why::OldSnapshot => false,
-            Why::MayReturn | Why::PromotionUnsettled => facts.side(facts.writer).failure.is_none(),
+            Why::MayReturn | Why::PromotionUnsettled => facts.side(facts.primary).failure.is_none(),
             Why::Takeover(Takeover::Obstructed(side, Obstacle::NoAnswer)) => {
                 facts.side(side).failure.is_none()
             }

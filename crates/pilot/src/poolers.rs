@@ -18,7 +18,7 @@ pub enum PoolerOrder {
     Expect(String),
     /// Send the clients to a side, and end a hold.
     Point {
-        /// The region of the writer.
+        /// The region of the primary.
         region: String,
         /// When its server last began to serve. `None` until `status` has shown its promotion.
         since_ms: Option<u64>,
@@ -28,21 +28,21 @@ pub enum PoolerOrder {
 /// `None` while no side serves or is promoted. A hold then goes on until its own timer ends it, so that its clients may outlast a failed move.
 pub fn pooler_order(state: &State, name: &str, now: Stamp) -> Option<PoolerOrder> {
     let service = state.managed(name, now).filter(|service| !service.file.poolers.is_empty())?;
-    let writer = service.writer()?;
-    if let Some(task) = state.switchover(name).filter(|task| task.from == writer) {
+    let primary = service.primary()?;
+    if let Some(task) = state.switchover(name).filter(|task| task.from == primary) {
         return Some(PoolerOrder::Hold(task.began_ms));
     }
-    let ((lease, place), side) = (service.lease_of(writer)?, service.record.sides.get(writer)?);
+    let ((lease, place), side) = (service.lease_of(primary)?, service.record.sides.get(primary)?);
     let is_primary =
         side.is_current() && side.status.as_ref().is_some_and(|status| status.role == Role::Primary);
-    // The agent of the writer may have fallen silent during the promotion.
+    // The agent of the primary may have fallen silent during the promotion.
     let takes_writes =
-        is_primary || service.record.is_promoting() && Results::of(state, name)?.succeeds_on(writer);
+        is_primary || service.record.is_promoting() && Results::of(state, name)?.succeeds_on(primary);
     let since_ms = is_primary.then_some(side.restarted_ms);
     if takes_writes && matches!(lease.health(place), Ports::Serving | Ports::Unwatched) {
-        return Some(PoolerOrder::Point { region: writer.to_owned(), since_ms });
+        return Some(PoolerOrder::Point { region: primary.to_owned(), since_ms });
     }
-    service.record.is_promoting().then(|| PoolerOrder::Expect(writer.to_owned()))
+    service.record.is_promoting().then(|| PoolerOrder::Expect(primary.to_owned()))
 }
 
 pub(crate) fn concerns(facts: &Facts<'_>) -> Vec<Concern> {
@@ -50,7 +50,7 @@ pub(crate) fn concerns(facts: &Facts<'_>) -> Vec<Concern> {
     let found = service.file.poolers.iter().enumerate().filter_map(|(index, pooler)| {
         let why = match service.record.poolers.get(&index) {
             Some(PoolerState::Failed(why)) => why,
-            Some(PoolerState::Pointed(region)) if region == facts.writer => return None,
+            Some(PoolerState::Pointed(region)) if region == facts.primary => return None,
             _ if facts.moving().is_some() => return None,
             _ => "it has not been pointed at the primary yet",
         };

@@ -8,7 +8,7 @@ pub(crate) mod verbs;
 use baton_engine::managed::{Commits, Next, Pause, Topology};
 use baton_engine::services::Obstacle;
 
-use self::outage::{cause, no_writer, outage};
+use self::outage::{cause, no_primary, outage};
 use crate::concern::{Concern, concern};
 use crate::condition::Condition;
 use crate::facts::Facts;
@@ -38,7 +38,7 @@ pub(crate) fn find<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
         // Only the file can help, and the problem of the keepers says so.
         _ if has_foreign_permit(facts) => Vec::new(),
         _ if service.topology == Topology::ActiveActive => traffic::find(facts),
-        _ if !facts.has_writer() => vec![no_writer(facts)],
+        _ if !facts.has_primary() => vec![no_primary(facts)],
         _ => of_servers(facts, why),
     };
     if let Some((region, other)) = facts.state.shared_server(name) {
@@ -58,10 +58,10 @@ fn of_servers<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
     let mut all = Vec::from_iter(outage(facts, why));
     let mut of_canary = Vec::new();
     if facts.condition.serves() != Some(false) {
-        let writer = facts.side(facts.writer);
+        let primary = facts.side(facts.primary);
         // A server without a free connection refuses `status` now and then, which is no return.
-        let back_ms = if facts.canary.is_refused() { writer.restarted_ms } else { writer.since_ms };
-        of_canary = facts.canary.concerns(back_ms.max(writer.changed_ms), facts.now_ms);
+        let back_ms = if facts.canary.is_refused() { primary.restarted_ms } else { primary.since_ms };
+        of_canary = facts.canary.concerns(back_ms.max(primary.changed_ms), facts.now_ms);
     }
     if facts.canary.is_refused() {
         all.append(&mut of_canary);
@@ -86,13 +86,13 @@ fn of_servers<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
 }
 
 fn of_pause(facts: &Facts<'_>, Pause { operator, reason, .. }: &Pause) -> Vec<Concern> {
-    let (name, writer, mut all) = (facts.service.name, facts.writer, Vec::new());
-    if facts.service.replaced_writer().is_some() {
+    let (name, primary, mut all) = (facts.service.name, facts.primary, Vec::new());
+    if facts.service.replaced_primary().is_some() {
         let back = Next::AcceptLoss(name, facts.service.likely_successor(|_| false).unwrap_or("REGION"));
         let text = format!(
-            "{name} in {writer} has another database than before the pause, so the pause goes on. `{back}` returns to the old one. If the new one counts, as after an upgrade, say so, and then resume"
+            "{name} in {primary} has another database than before the pause, so the pause goes on. `{back}` returns to the old one. If the new one counts, as after an upgrade, say so, and then resume"
         );
-        all.push(concern(true, text, Next::DeclareActive(name, writer)));
+        all.push(concern(true, text, Next::DeclareActive(name, primary)));
     }
     if facts.commits() == Some(Commits::Blocked) {
         let text = format!(
@@ -102,11 +102,11 @@ fn of_pause(facts: &Facts<'_>, Pause { operator, reason, .. }: &Pause) -> Vec<Co
     }
     let reason = if reason.is_empty() { String::new() } else { format!(": {reason}") };
     let outage = match facts.condition {
-        _ if !facts.has_writer() => String::new(),
+        _ if !facts.has_primary() => String::new(),
         Condition::Down => format!(". It does not serve: {}", cause(facts)),
         Condition::Gone(_) | Condition::Unseen(_) => format!(". It may not serve: {}", cause(facts)),
-        Condition::Open(_) if facts.has_data() && !facts.service.has_keeper(writer) => {
-            format!(". It may not serve: the keeper in {writer} does not answer")
+        Condition::Open(_) if facts.has_data() && !facts.service.has_keeper(primary) => {
+            format!(". It may not serve: the keeper in {primary} does not answer")
         }
         Condition::Open(_) => String::new(),
     };
@@ -198,12 +198,12 @@ fn describe(facts: &Facts<'_>, region: &str) -> String {
 }
 
 fn own_commits(facts: &Facts<'_>, region: &str) -> Option<Concern> {
-    let (name, writer) = (facts.service.name, facts.writer);
+    let (name, primary) = (facts.service.name, facts.primary);
     if !facts.side(region).has_own_commits() {
         return None;
     }
     let text = format!(
-        "{name} in {region} may have commits that {writer} lacks, and nobody has announced their loss"
+        "{name} in {region} may have commits that {primary} lacks, and nobody has announced their loss"
     );
     Some(if facts.may_discard(region) {
         concern(
@@ -213,7 +213,7 @@ fn own_commits(facts: &Facts<'_>, region: &str) -> Option<Concern> {
         )
     } else {
         // An outage calls a person by itself.
-        let is_unattended = facts.condition.is_open() && !facts.answers(writer);
+        let is_unattended = facts.condition.is_open() && !facts.answers(primary);
         concern(
             is_unattended,
             format!("{text}. Keep its data until the other problems are solved"),

@@ -56,22 +56,22 @@ fn next_step(facts: &Facts<'_>, restart: &Restart) -> Result<RestartStep, Hindra
     }
     match &restart.turn {
         Some(turn) if turn.phase != Phase::Leaving => await_return(facts, restart, turn),
-        Some(turn) if turn.side == facts.writer => Ok(RestartStep::Pass),
+        Some(turn) if turn.side == facts.primary => Ok(RestartStep::Pass),
         Some(turn) => await_leave(facts, restart, &turn.side),
         None => choose(facts, restart),
     }
 }
 
-/// The writer comes last, after a planned move.
+/// The primary comes last, after a planned move.
 fn choose(facts: &Facts<'_>, restart: &Restart) -> Result<RestartStep, Hindrance> {
-    let next = restart.left.iter().find(|region| *region != facts.writer);
+    let next = restart.left.iter().find(|region| *region != facts.primary);
     if let Some(failure) = restart.failure.as_ref().filter(|_| next.is_none()) {
         return hinder(0, failure.clone());
     }
     let has_begun = facts.regions().any(|region| restart.is_done(region));
     let patience_ms = if has_begun { RETURN_MS } else { PATIENCE_MS };
     require_whole(facts, None, patience_ms)?;
-    let must_move = !restart.is_done(facts.writer);
+    let must_move = !restart.is_done(facts.primary);
     for region in facts.regions() {
         let refuses =
             |one: &Finding| one.kind == FindingKind::Fragile || must_move && one.kind.refuses_move(false);
@@ -173,7 +173,7 @@ fn require_whole(facts: &Facts<'_>, leaving: Option<&str>, patience_ms: u64) -> 
                 [Job::Follow, Job::Start].into_iter().find(|job| keeps_failing(facts, *job, region));
             return match failing.and_then(|job| last_failure(facts, job, region)) {
                 Some(failure) if !service.follows(region) => hinder(PATIENCE_MS, failure),
-                _ => hinder(patience_ms, format!("{name} in {region} does not follow {}", facts.writer)),
+                _ => hinder(patience_ms, format!("{name} in {region} does not follow {}", facts.primary)),
             };
         } else if let Some(obstacle) =
             service.obstacle(region).filter(|one| !matches!(one, Obstacle::Never | Obstacle::Loss(_)))
@@ -231,7 +231,7 @@ fn require_spare_host(facts: &Facts<'_>, restart: &Restart, side: &str) -> Resul
                 name,
                 other
                     .service
-                    .likely_successor(|region| !restart.is_done(region) && region != facts.writer)
+                    .likely_successor(|region| !restart.is_done(region) && region != facts.primary)
                     .unwrap_or("REGION"),
             );
             return hinder(
@@ -253,7 +253,7 @@ fn require_spare_host(facts: &Facts<'_>, restart: &Restart, side: &str) -> Resul
 }
 
 impl Facts<'_> {
-    /// Whether the commits of the writer may wait for a copy.
+    /// Whether the commits of the primary may wait for a copy.
     pub(crate) fn awaits(&self, region: &str) -> bool {
         self.commits().is_some_and(|commits| commits != Commits::Alone)
             && self.awaited().is_none_or(|awaited| awaited.contains(region))

@@ -19,20 +19,20 @@ impl<'a> Facts<'a> {
         self.state.managed_move(self.service.name).map(|(_, task)| task)
     }
 
-    /// The run with which Baton leaves the writer by itself, until its promotion begins.
+    /// The run with which Baton leaves the primary by itself, until its promotion begins.
     pub(crate) fn failover(&self) -> Option<(&'a str, &'a Task)> {
         let moving = self.state.managed_move(self.service.name);
-        moving.filter(|(_, task)| task.is_automatic && task.from == self.writer && task.side != task.from)
+        moving.filter(|(_, task)| task.is_automatic && task.from == self.primary && task.side != task.from)
     }
 
-    /// Whether the promotion of the writer stands still, and no canary shows that it has had its effect.
+    /// Whether the promotion of the primary stands still, and no canary shows that it has had its effect.
     pub(crate) fn is_promotion_stuck(&self) -> bool {
-        self.service.record.is_promoting() && self.side(self.writer).is_stuck() && !self.canary.has_success()
+        self.service.record.is_promoting() && self.side(self.primary).is_stuck() && !self.canary.has_success()
     }
 
-    /// Whether `route` has pointed clients at the writer, if the service has that command.
+    /// Whether `route` has pointed clients at the primary, if the service has that command.
     pub(crate) fn is_routed(&self) -> bool {
-        self.service.record.routed.as_deref() == Some(self.writer) || !self.service.file.has_plan(Job::Route)
+        self.service.record.routed.as_deref() == Some(self.primary) || !self.service.file.has_plan(Job::Route)
     }
 
     /// Whether a run or an attempt is at work on a side. `route` changes no server, so it holds up only itself. `maintain` holds up no drain.
@@ -57,7 +57,7 @@ impl<'a> Facts<'a> {
         let since_move = self.ended().iter().rev().take_while(|one| !is_planned_move(one));
         let own = since_move.filter(|one| one.task.job == job && one.task.side == region);
         // A new primary is a new reason to follow.
-        own.take_while(|one| job != Job::Follow || one.task.from == self.writer)
+        own.take_while(|one| job != Job::Follow || one.task.from == self.primary)
             .take_while(|one| {
                 std::mem::replace(&mut next_ms, one.task.began_ms) <= one.ended_ms + STREAK_GAP_MS
             })
@@ -123,10 +123,10 @@ impl<'a> Facts<'a> {
         before.is_some_and(|before| self.happens_often(before.ended_ms, is_failover))
     }
 
-    /// Whether Baton has started the writer three times in ten minutes.
+    /// Whether Baton has started the primary three times in ten minutes.
     pub(crate) fn keeps_crashing(&self) -> bool {
         self.happens_often(self.now_ms, |EndedTask { task, .. }| {
-            task.job == Job::Start && task.side == self.writer && task.from == self.writer
+            task.job == Job::Start && task.side == self.primary && task.from == self.primary
         })
     }
 }

@@ -36,13 +36,13 @@ pub(crate) fn choose<'a>(facts: &Facts<'a>) -> Option<Choice<'a>> {
         return facts.condition.needs_successor().then(|| before_fence(facts));
     };
     let choice = match facts.state.succession(facts.service.name) {
-        _ if task.from != facts.writer => None,
+        _ if task.from != facts.primary => None,
         _ if !task.is_automatic => facts.successor().filter(|_| is_stuck(facts)).map(Choice::Promote),
         Succession::Choosing { fenced_ms } => {
             after_fence(facts, task, facts.now_ms.saturating_sub(fenced_ms))
         }
         Succession::Fencing if task.side != task.from && facts.should_primary_stay() => {
-            Some(Choice::Promote(facts.writer))
+            Some(Choice::Promote(facts.primary))
         }
         _ => None,
     };
@@ -50,7 +50,7 @@ pub(crate) fn choose<'a>(facts: &Facts<'a>) -> Option<Choice<'a>> {
 }
 
 fn before_fence<'a>(facts: &Facts<'a>) -> Choice<'a> {
-    let primary = facts.writer;
+    let primary = facts.primary;
     if facts.is(primary, Role::Standby) && facts.should_primary_stay() {
         match snapshot_risk(facts) {
             Some(_) if facts.age_ms(primary) < BOOT_MS => return Choice::Wait(Why::Standby),
@@ -61,7 +61,7 @@ fn before_fence<'a>(facts: &Facts<'a>) -> Choice<'a> {
             Some(SnapshotRisk::WithinObjective) | None => return Choice::Promote(primary),
         }
     }
-    let is_given_up = facts.has_had_its_chance() || facts.has_just_failed(Job::Start, primary);
+    let is_given_up = facts.is_restart_budget_spent() || facts.has_just_failed(Job::Start, primary);
     match facts.takeover() {
         Takeover::Obstructed(side, Obstacle::Loss(_)) if is_given_up && facts.may_fail_over() => {
             Choice::Rescue(side)
@@ -74,7 +74,7 @@ fn before_fence<'a>(facts: &Facts<'a>) -> Choice<'a> {
 
 /// `None` while it waits.
 fn after_fence<'a>(facts: &Facts<'a>, task: &'a Task, waited_ms: u64) -> Option<Choice<'a>> {
-    let (service, primary, side) = (&facts.service, facts.writer, task.side.as_str());
+    let (service, primary, side) = (&facts.service, facts.primary, task.side.as_str());
     let budget_ms = service.file.rescue.as_ref().map_or(0, |rescue| rescue.budget_ms);
     let is_patient =
         waited_ms < QUALIFY_MS.max(if service.is_rescuing(task) { budget_ms + ANSWER_MS } else { 0 });
@@ -117,7 +117,7 @@ fn after_fence<'a>(facts: &Facts<'a>, task: &'a Task, waited_ms: u64) -> Option<
 /// The old primary is chosen only by an answer that is as new as those of its rivals.
 fn promote<'a>(facts: &Facts<'a>, side: &'a str) -> Choice<'a> {
     let is_newer = |other: &str| facts.side(other).asked_ms > facts.side(side).answered_ms;
-    if side == facts.writer && facts.others().any(is_newer) {
+    if side == facts.primary && facts.others().any(is_newer) {
         Choice::Wait(Why::MayReturn)
     } else {
         Choice::Promote(side)
@@ -126,12 +126,13 @@ fn promote<'a>(facts: &Facts<'a>, side: &'a str) -> Choice<'a> {
 
 /// Only a person's move depends on the old primary, so only that one can be stuck there.
 fn is_stuck(facts: &Facts<'_>) -> bool {
-    facts.ports(facts.writer) == Ports::RunOut || facts.is_overdue() && facts.side(facts.writer).is_changing()
+    facts.ports(facts.primary) == Ports::RunOut
+        || facts.is_overdue() && facts.side(facts.primary).is_changing()
 }
 
 /// The host of the primary is heard, and its server is coming up, or `status` is about to tell.
 fn may_return(facts: &Facts<'_>) -> bool {
-    let (service, primary) = (&facts.service, facts.writer);
+    let (service, primary) = (&facts.service, facts.primary);
     if !service.has_keeper(primary) && facts.has_data() || facts.ports(primary) == Ports::RunOut {
         return false;
     }
@@ -149,7 +150,7 @@ fn may_return(facts: &Facts<'_>) -> bool {
         is_running && facts.is_busy(primary, Job::Start) && facts.age_ms(primary) < BOOT_MS;
     // A primary that is closed for good needs a keeper that is gone, or a person.
     let is_closed = is_running && !facts.holds_permit(primary) && !service.record.is_promoting();
-    has_booted || is_ending_its_start || !is_closed && !facts.has_had_its_chance()
+    has_booted || is_ending_its_start || !is_closed && !facts.is_restart_budget_spent()
 }
 
 /// The writes that a primary may lack after a restart from a snapshot, and that another side may have.
@@ -162,7 +163,7 @@ enum SnapshotRisk {
 
 /// `None` if the replicas have shown that they have no more than the primary.
 fn snapshot_risk(facts: &Facts<'_>) -> Option<SnapshotRisk> {
-    let (service, primary, own) = (&facts.service, facts.writer, facts.side(facts.writer));
+    let (service, primary, own) = (&facts.service, facts.primary, facts.side(facts.primary));
     if service.restored_writes(primary) != Rescuable::None {
         return None;
     }

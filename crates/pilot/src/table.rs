@@ -60,7 +60,7 @@ pub(crate) fn consult<'a>(rows: &[Row], facts: &Facts<'a>) -> Vec<Ruling<'a>> {
             || of_service.orders.contains(&Order::Run(Job::Move, region.into()))
     };
     let mut rulings = Vec::new();
-    if facts.has_writer() && !facts.lacks_permit() {
+    if facts.has_primary() && !facts.lacks_permit() {
         let sides = facts.others().filter(|region| !is_goal(region));
         rulings.extend(sides.filter_map(|region| first_row(rows, facts, Some(region))));
     }
@@ -108,35 +108,39 @@ pub(crate) fn hold(Facts { state, service, .. }: &Facts<'_>) -> Option<Why<'stat
 }
 
 /// A pause leaves a failover that has begun, and the closing of a second primary. `automation off` also leaves all but runs.
-fn passes_hold(Facts { state, service, writer, .. }: &Facts<'_>, order: &Order, is_of_service: bool) -> bool {
+fn passes_hold(
+    Facts { state, service, primary, .. }: &Facts<'_>,
+    order: &Order,
+    is_of_service: bool,
+) -> bool {
     match order {
         Order::Clear(_) => true,
         _ if service.is_being_deleted() || state.reconciliation.unconfirmed.is_some() => false,
         _ if is_of_service && state.continues_failover(service.name, order) => true,
-        Order::Close(region) if region != writer => true,
+        Order::Close(region) if region != primary => true,
         _ => service.record.pause.is_none() && !order.starts_run(),
     }
 }
 
-/// Where the service stands if no row helps its writer.
+/// Where the service stands if no row helps its primary.
 pub(crate) fn standstill<'a>(facts: &Facts<'a>) -> Why<'a> {
-    let (service, writer) = (&facts.service, facts.writer);
-    if !facts.has_writer() || facts.condition.serves() == Some(true) {
+    let (service, primary) = (&facts.service, facts.primary);
+    if !facts.has_primary() || facts.condition.serves() == Some(true) {
         Why::NothingToDo
-    } else if facts.ports(writer) == Ports::Serving && !service.has_agent(writer) {
+    } else if facts.ports(primary) == Ports::Serving && !service.has_agent(primary) {
         Why::AgentAway
     } else if service.record.is_promoting()
-        && facts.answers(writer)
+        && facts.answers(primary)
         && facts.own_outage_ms() < MAX_SILENCE_MS
-        && !facts.has_just_failed(Job::Start, writer)
+        && !facts.has_just_failed(Job::Start, primary)
     {
         Why::PromotionUnsettled
     } else if facts.commits() == Some(Commits::Blocked) && !facts.has_lost_data() {
         Why::CommitsBlocked
-    } else if facts.is_running(writer)
-        && service.is_whole(writer)
+    } else if facts.is_running(primary)
+        && service.has_all_data(primary)
         && let Some(other) =
-            service.unfenced(writer).or(service.blocking_rival(writer).filter(|_| !facts.lacks_permit()))
+            service.unfenced(primary).or(service.blocking_rival(primary).filter(|_| !facts.lacks_permit()))
     {
         Why::Unfenced(other)
     } else {

@@ -25,19 +25,19 @@ pub(crate) enum Why<'a> {
 
     // No row applies.
     NothingToDo,
-    /// The ports of the writer are open, and nobody can ask it.
+    /// The ports of the primary are open, and nobody can ask it.
     AgentAway,
     PromotionUnsettled,
-    /// This side may still take writes, so the writer stays closed.
+    /// This side may still take writes, so the primary stays closed.
     Unfenced(&'a str),
 
-    // The writer, or the side of the row.
-    WriterUnknown,
-    WriterFound(&'a str),
+    // The primary, or the side of the row.
+    PrimaryUnknown,
+    PrimaryFound(&'a str),
     /// This run moves the service.
     Moving(&'a str),
     /// It has returned with all data before the promotion of its successor.
-    WriterBack,
+    PrimaryBack,
     LostData,
     /// The service named by `beside` serves in this region.
     ApartFrom(&'a str),
@@ -54,9 +54,9 @@ pub(crate) enum Why<'a> {
     CopiesChanged,
     Restarting,
     SecondPrimary,
-    /// The new writer is lost, and this side has the data from before its promotion.
+    /// The new primary is lost, and this side has the data from before its promotion.
     Fallback,
-    /// The writer's permit depends on this copy, so it cannot be closed for a start yet.
+    /// The primary's permit depends on this copy, so it cannot be closed for a start yet.
     Witness,
     /// This run may hang, and is no longer needed.
     Obsolete(&'a str),

@@ -49,14 +49,14 @@ fn is_hurried(facts: &Facts<'_>) -> bool {
 /// A lost region must not make the hosts of all its services busy.
 fn may_have_news(facts: &Facts<'_>, region: &str) -> bool {
     let service = &facts.service;
-    if service.has_agent(facts.writer) {
+    if service.has_agent(facts.primary) {
         return !facts.is_sound() || facts.others().any(|other| service.has_agent(other));
     }
     let is_starting = !facts.has_data() && facts.moving().is_some();
-    !facts.has_writer() || service.obstacle(region).is_some() || is_starting
+    !facts.has_primary() || service.obstacle(region).is_some() || is_starting
 }
 
-/// Whether a side could take over without a person, apart from its keeper. Only then may the writer's permit run out.
+/// Whether a side could take over without a person, apart from its keeper. Only then may the primary's permit run out.
 /// `None` if the service is not managed.
 pub fn can_take_over(state: &State, name: &str, region: &str, now: Stamp) -> Option<bool> {
     let service = state.managed(name, now)?;
@@ -69,10 +69,10 @@ pub fn can_take_over(state: &State, name: &str, region: &str, now: Stamp) -> Opt
             || service.loss_ms(region).is_some_and(|ms| Some(ms) <= service.file.rpo_ms)
     };
     let is_copy = side.relation == Relation::Copy && is_standby && is_close();
-    // The permit moves before the promotion begins, so the old writer is the first fallback.
+    // The permit moves before the promotion begins, so the old primary is the first fallback.
     let is_fallback = || {
         !service.is_open(region)
-            && (service.writer() == Some(region) || service.fallback_loss_ms(region).is_some())
+            && (service.primary() == Some(region) || service.fallback_loss_ms(region).is_some())
     };
     Some(
         service.record.pause.is_none()

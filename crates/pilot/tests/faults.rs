@@ -245,7 +245,7 @@ impl World {
             OlderDisk(side) | OlderDiskAndRestart(side) if self.hosts[side].server.lineage.is_some() => {
                 let service = self.state.managed("shop", self.now()).expect("a service");
                 self.ledger.has_changed_before_start |=
-                    service.role(REGIONS[side]) == Some(Role::Stopped) && service.is_whole(REGIONS[side]);
+                    service.role(REGIONS[side]) == Some(Role::Stopped) && service.has_all_data(REGIONS[side]);
                 let server = &mut self.hosts[side].server;
                 server.log.truncate(OLD_COMMITS);
                 let runs = server.runs && fault == OlderDiskAndRestart(side);
@@ -258,7 +258,7 @@ impl World {
             }
             PromoteByHand(side) if self.hosts[side].server.role(now_ms) == Role::Standby => {
                 let record = self.state.managed("shop", self.now()).expect("a service").record;
-                if record.is_promoting() && record.writer.as_deref() == Some(REGIONS[side]) {
+                if record.is_promoting() && record.primary.as_deref() == Some(REGIONS[side]) {
                     self.judge_announcement(side);
                 }
                 let server = &mut self.hosts[side].server;

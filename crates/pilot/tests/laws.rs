@@ -14,11 +14,11 @@ use crate::world::{Host, REGIONS, Setting, TICK_MS, World, side_in};
 
 /// How long a server that somebody else has made a primary may take commits, while nothing else is wrong.
 const STRAY_MS: u64 = 3000;
-/// How long a service may need after the last fault has ended. Its first minute belongs to the writer.
+/// How long a service may need after the last fault has ended. Its first minute belongs to the primary.
 const RECOVERY_MS: u64 = 150_000;
 /// A person answers a question that has stood for this long.
 const ANSWER_MS: u64 = 70_000;
-/// Baton needs this time to hear of a writer that is back, and to keep a promotion from acting.
+/// Baton needs this time to hear of a primary that is back, and to keep a promotion from acting.
 const RETURN_MS: u64 = 5 * TICK_MS;
 /// An announced loss begins at most this long before the first missing write.
 const OBSERVATION_MS: u64 = 4000;
@@ -42,13 +42,13 @@ pub(crate) enum Harm {
     /// The side that serves is stopped, and nobody has asked for a move.
     StoppedWriter,
     RunDuringPause,
-    /// `maintain` is repeated, or hits a writer, or runs while another host reboots.
+    /// `maintain` is repeated, or hits a primary, or runs while another host reboots.
     RashMaintenance,
-    /// A writer is replaced while it is starting.
+    /// A primary is replaced while it is starting.
     Impatience,
     /// A failover passes over a healthy copy that has more data, or as much and an earlier place in the file.
     LesserSuccessor,
-    /// A promotion begins, although the old writer has been back for a while, or without writes that could be rescued.
+    /// A promotion begins, although the old primary has been back for a while, or without writes that could be rescued.
     NeedlessLoss,
     /// A move that nothing disturbs does not arrive.
     LostMove,
@@ -140,7 +140,7 @@ impl World {
         if commit.is_stray {
             // A person has made its data count, and no `promote` was needed.
             if self.ledger.has_accepted_loss
-                && self.state.managed("shop", self.now()).and_then(|one| one.writer()) == Some(REGIONS[side])
+                && self.state.managed("shop", self.now()).and_then(|one| one.primary()) == Some(REGIONS[side])
             {
                 self.ledger.owed.clone_from(&self.hosts[side].server.log);
             }
@@ -356,7 +356,7 @@ impl World {
     fn may_have_served_unseen(&self) -> bool {
         let service = self.state.managed("shop", self.now()).expect("a service");
         let Some((primary, (lease, side))) =
-            service.writer().and_then(|own| Some((own, service.lease_of(own)?)))
+            service.primary().and_then(|own| Some((own, service.lease_of(own)?)))
         else {
             return false;
         };
@@ -374,7 +374,7 @@ impl World {
         let has_replica =
             service.record.sides.values().any(|side| side.relation == Relation::Copy && !side.is_hidden());
         !has_replica
-            && service.writer().is_some_and(|writer| self.hosts[side_in(writer)].server.has_restarted)
+            && service.primary().is_some_and(|primary| self.hosts[side_in(primary)].server.has_restarted)
     }
 
     /// Judges a world in which nothing changes any more, although its faults last.

@@ -257,7 +257,7 @@ fn a_service_is_degraded_until_the_keeper_has_opened_its_new_replica() {
     assert!((0..100).any(|_| {
         world.tick();
         let service = world.state.managed("shop", world.now()).unwrap();
-        service.writer() == Some("west") && service.is_open("east")
+        service.primary() == Some("west") && service.is_open("east")
     }));
     world.strike(KillKeeper(0));
     world.tick();

@@ -695,7 +695,7 @@ impl World {
         }
         for service in self.services().iter().filter_map(|name| self.state.managed(name, self.now())) {
             let (record, permit) = (service.record, service.lease.and_then(|lease| lease.permit()));
-            (&record.writer, record.is_promoting(), record.pause.is_some(), record.is_asking).hash(hasher);
+            (&record.primary, record.is_promoting(), record.pause.is_some(), record.is_asking).hash(hasher);
             (
                 permit.map(|permit| (permit.holder, permit.grant, permit.followers, permit.candidates)),
                 service.lease.map(|lease| lease.seen().promises),

@@ -1,4 +1,4 @@
-//! What the answers of verbs prove about a side, about the writer, and about a promotion.
+//! What the answers of verbs prove about a side, about the primary, and about a promotion.
 
 use baton_plan::finding::Finding;
 use baton_plan::managed::Verb;
@@ -35,7 +35,7 @@ impl SideState {
         (self.asked_ms, self.answered_ms) = (asked.time_ms, now.time_ms);
     }
 
-    /// Compares an answer with the one before. `newest` is the highest position that the writer has shown.
+    /// Compares an answer with the one before. `newest` is the highest position that the primary has shown.
     fn note_answer(&mut self, status: &Status, newest: Option<u64>, asked: Stamp, now: Stamp, rules: Rules) {
         let old = self.status.as_ref();
         let is_same = old.is_some_and(|old| (old.role, old.follows) == (status.role, status.follows));
@@ -99,31 +99,31 @@ impl ManagedState {
             Err(why) => return side.note_failure(why, asked, now),
         };
         side.note_answer(&status, self.history.newest(), asked, now, rules);
-        let is_writer = self.writer.as_deref() == Some(region);
+        let is_primary = self.primary.as_deref() == Some(region);
         let has_clients = match &status.traffic {
             Some(traffic) => side.share.is_in() == Some(true) && traffic.errors < traffic.requests.max(1),
-            None => is_writer && (is_open || status.position.is_none()),
+            None => is_primary && (is_open || status.position.is_none()),
         };
         if status.role == Role::Primary && has_clients {
             self.served = Some(asked);
         }
-        if is_writer {
+        if is_primary {
             if let Some(pause) = self.ended_pause.take_if(|_| status.lineage.is_some())
                 && self.has_other_database()
             {
                 self.pause = Some(pause);
             }
             self.settle_promotion(region, &status, asked, rules);
-            // After a promotion without effect, this answer says nothing about the writer's history.
-            if self.writer.as_deref() == Some(region) || !rules.keeps_whole_losses() {
+            // After a promotion without effect, this answer says nothing about the primary's history.
+            if self.primary.as_deref() == Some(region) || !rules.keeps_whole_losses() {
                 if has_exact_end {
                     self.note_cut(region, &status, asked.time_ms);
                 }
-                self.note_writer(region, &status, asked, now, rules);
+                self.note_primary(region, &status, asked, now, rules);
             }
         }
         self.check_sides();
-        if self.writer.as_deref().is_some_and(|writer| writer != region) {
+        if self.primary.as_deref().is_some_and(|primary| primary != region) {
             self.note_other(region, &status, is_open, now.time_ms);
         }
     }
@@ -161,7 +161,7 @@ impl ManagedState {
         }
     }
 
-    /// Compares the lineage of each unchecked side with the writer's, once both are known.
+    /// Compares the lineage of each unchecked side with the primary's, once both are known.
     fn check_sides(&mut self) {
         let Some(lineage) = &self.history.lineage else { return };
         for side in self.sides.values_mut().filter(|side| side.relation == Relation::Unchecked) {
@@ -171,7 +171,7 @@ impl ManagedState {
         }
     }
 
-    /// `status` is the probe of a promotion. It begins a new lineage, or proves that the former writer still counts.
+    /// `status` is the probe of a promotion. It begins a new lineage, or proves that the former primary still counts.
     fn settle_promotion(&mut self, region: &str, status: &Status, asked: Stamp, rules: Rules) {
         let Some(promotion) = self.promotion.clone() else { return };
         if !promotion.lineage.as_ref().is_none_or(|lineage| status.is_related_to(lineage)) {
@@ -188,17 +188,17 @@ impl ManagedState {
             let is_disproved = has_data || promotion.falls_short;
             self.promotion = None;
             match self.sides.get_mut(region) {
-                // An older disk has no trace of a promotion either. The side stays the writer, and has lost data.
+                // An older disk has no trace of a promotion either. The side stays the primary, and has lost data.
                 Some(side) if !is_disproved && rules.keeps_whole_losses() => side.idle = Some(asked),
                 _ => {
-                    let (writer, replaced) = promotion.replaced.map(|replaced| *replaced).unzip();
-                    (self.writer, self.promotion) = (writer.or(Some(promotion.former_writer)), replaced);
+                    let (primary, replaced) = promotion.replaced.map(|replaced| *replaced).unzip();
+                    (self.primary, self.promotion) = (primary.or(Some(promotion.former_primary)), replaced);
                 }
             }
         }
     }
 
-    /// A writer that starts from files with less data begins another history, whatever its position is by then.
+    /// A primary that starts from files with less data begins another history, whatever its position is by then.
     fn note_cut(&mut self, region: &str, status: &Status, asked_ms: u64) {
         let Some(position) = status.position.filter(|_| self.has_lineage(region) && self.promotion.is_none())
         else {
@@ -217,7 +217,7 @@ impl ManagedState {
         }
     }
 
-    fn note_writer(&mut self, region: &str, status: &Status, asked: Stamp, now: Stamp, rules: Rules) {
+    fn note_primary(&mut self, region: &str, status: &Status, asked: Stamp, now: Stamp, rules: Rules) {
         self.history.lineage = self.history.lineage.take().or(status.lineage.clone());
         let position = status.position.filter(|_| self.has_lineage(region) && self.promotion.is_none());
         let is_behind = position.is_some_and(|position| position < self.history.floor(asked.time_ms));
@@ -229,11 +229,11 @@ impl ManagedState {
         if status.is_rewritten && position.is_some() && rules.compares_logs() {
             side.fork = Some(0);
         }
-        side.is_whole = position.is_some() && !is_behind && side.fork.is_none();
-        // The writer may have gone beyond its snapshot before it restarted.
-        let is_newest = side.is_whole && status.restored_writes(rules) != Rescuable::None;
+        side.has_all_data = position.is_some() && !is_behind && side.fork.is_none();
+        // The primary may have gone beyond its snapshot before it restarted.
+        let is_newest = side.has_all_data && status.restored_writes(rules) != Rescuable::None;
         let Some(position) = position.filter(|_| is_newest) else { return };
-        self.history.note_writer(position, asked, now);
+        self.history.note_primary(position, asked, now);
         if status.role == Role::Primary {
             self.history.rescuable = status.rescuable;
             if let Some(checksum) = status.checksum.filter(|_| rules.compares_logs()) {

@@ -26,7 +26,7 @@ impl ManagedState {
             restart.turn.take_if(|turn| file.side(&turn.side).is_none());
         });
         // A side that joins later may follow a server that has left.
-        let relation = if self.writer.is_some() { Relation::Former } else { Relation::Stale };
+        let relation = if self.primary.is_some() { Relation::Former } else { Relation::Stale };
         for side in &file.sides {
             self.sides
                 .entry(side.region.clone())
@@ -89,23 +89,23 @@ impl ManagedState {
             ManagedState { sides, tasks, pause, has_shared_a_server, journals, ..ManagedState::default() };
     }
 
-    /// Takes the first writer, or the next one of a service without data.
-    pub(crate) fn set_writer(&mut self, region: &str) {
+    /// Takes the first primary, or the next one of a service without data.
+    pub(crate) fn set_primary(&mut self, region: &str) {
         let status =
             self.sides.get(region).filter(|side| side.is_current()).and_then(|side| side.status.as_ref());
-        (self.writer, self.history) = (Some(region.to_owned()), History::of(status));
+        (self.primary, self.history) = (Some(region.to_owned()), History::of(status));
     }
 
-    /// Takes the first writer of a service. The other sides are checked before they follow, unless `is_known` vouches for them.
+    /// Takes the first primary of a service. The other sides are checked before they follow, unless `is_known` vouches for them.
     pub(crate) fn adopt(&mut self, region: &str, is_known: impl Fn(&SideState) -> bool, now_ms: u64) {
-        self.set_writer(region);
+        self.set_primary(region);
         self.note_change(region, now_ms);
         for (_, side) in self.sides.iter_mut().filter(|(other, side)| *other != region && !is_known(side)) {
             side.relation = Relation::Unchecked;
         }
     }
 
-    /// Makes a side the writer with the data of its last answer.
+    /// Makes a side the primary with the data of its last answer.
     pub(crate) fn begin_lineage(&mut self, region: &str, is_accepted: bool) {
         let history = History::of(self.sides.get(region).and_then(|side| side.status.as_ref()));
         // In the same lineage, only `follow` can tell whether another side is ahead.
@@ -129,9 +129,9 @@ impl ManagedState {
                     (side.relation, side.fork) = (relation, side.fork.or(fork));
                 }
             }
-            side.is_whole = other == region;
+            side.has_all_data = other == region;
         }
-        (self.writer, self.promotion, self.history) = (Some(region.to_owned()), None, history);
+        (self.primary, self.promotion, self.history) = (Some(region.to_owned()), None, history);
     }
 
     /// Lets only later answers of a side decide.
@@ -195,24 +195,24 @@ impl ManagedState {
         }
     }
 
-    /// Makes a side the writer, because its promotion may act from now on.
+    /// Makes a side the primary, because its promotion may act from now on.
     pub(crate) fn begin_promotion(&mut self, region: &str, is_accepted: bool, rules: Rules) {
         let is_from_earlier_data =
             rules.has_succession() && !self.has_lineage(region) && self.has_kept_data(region);
         let Some(side) = self.sides.get_mut(region) else { return };
-        side.is_whole = false;
+        side.has_all_data = false;
         let (lineage, position) =
             side.status.clone().map(|status| (status.lineage, status.position)).unwrap_or_default();
-        let writer = self.writer.replace(region.to_owned());
-        let is_repeated = writer.as_deref() == Some(region);
-        let writer = writer.unwrap_or_else(|| region.to_owned());
-        let (former_writer, has_twin, replaced) = match self.promotion.take() {
-            Some(earlier) if is_repeated => (earlier.former_writer, earlier.has_twin, earlier.replaced),
-            Some(earlier) => (earlier.former_writer.clone(), true, Some(Box::new((writer, earlier)))),
-            None => (writer, is_from_earlier_data || !is_repeated && side.relation != Relation::Copy, None),
+        let primary = self.primary.replace(region.to_owned());
+        let is_repeated = primary.as_deref() == Some(region);
+        let primary = primary.unwrap_or_else(|| region.to_owned());
+        let (former_primary, has_twin, replaced) = match self.promotion.take() {
+            Some(earlier) if is_repeated => (earlier.former_primary, earlier.has_twin, earlier.replaced),
+            Some(earlier) => (earlier.former_primary.clone(), true, Some(Box::new((primary, earlier)))),
+            None => (primary, is_from_earlier_data || !is_repeated && side.relation != Relation::Copy, None),
         };
         self.promotion = Some(Promotion {
-            former_writer,
+            former_primary,
             lineage,
             position,
             succeeded_ms: None,
@@ -331,10 +331,11 @@ impl ManagedState {
         self.ended.retain(|ended| ended.task.side != region);
     }
 
-    pub(crate) fn note_report(&mut self, report: &Report, now: Stamp) {
+    pub(crate) fn note_report(&mut self, report: &Report, is_failing_over: bool, now: Stamp) {
         self.down_since = match report.health {
             Health::Down => self.down_since.or(Some(now)),
             Health::Unknown => self.down_since,
+            Health::Paused if is_failing_over => self.down_since,
             _ => None,
         };
         if matches!(report.health, Health::Serving | Health::Degraded) {

@@ -1,4 +1,4 @@
-//! What a side had when a promotion began. Until it follows the new writer, that is the only bound of its loss.
+//! What a side had when a promotion began. Until it follows the new primary, that is the only bound of its loss.
 //!
 //! Stored since cluster version 7: append only.
 
@@ -25,7 +25,7 @@ impl ManagedState {
         self.sides.iter_mut().for_each(|(region, side)| side.fallback = fallbacks.remove(region));
     }
 
-    /// What a side loses at most if it has kept its data, and the writer takes no write after `end`.
+    /// What a side loses at most if it has kept its data, and the primary takes no write after `end`.
     pub(crate) fn fallback_loss_ms(&self, region: &str, end: Stamp) -> Option<u64> {
         let side = self
             .sides
@@ -36,7 +36,7 @@ impl ManagedState {
             .map(|fallback| fallback.loss_ms.saturating_add(between(fallback.at, end).max(1)))
     }
 
-    /// Whether the last answer of a fallback had its data. An unfinished `follow` may have given it the writer's lineage.
+    /// Whether the last answer of a fallback had its data. An unfinished `follow` may have given it the primary's lineage.
     pub(crate) fn has_kept_data(&self, region: &str) -> bool {
         let known = self.sides.get(region).and_then(|side| side.fallback.as_ref().zip(side.status.as_ref()));
         known.is_some_and(|(fallback, status)| {

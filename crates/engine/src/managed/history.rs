@@ -1,4 +1,4 @@
-//! The positions that the writer has had, and so what a copy would lose.
+//! The positions that the primary has had, and so what a copy would lose.
 //!
 //! Stored since cluster version 6: append only.
 
@@ -15,33 +15,33 @@ const MAX_MARKS: usize = 32;
 /// A server that acknowledges writes before it flushes them does that within this time.
 pub(crate) const UNFLUSHED_MS: u64 = 1000;
 
-/// What is known of the writer's lineage.
+/// What is known of the primary's lineage.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct History {
     pub(crate) lineage: Option<String>,
     /// Oldest first.
     marks: Vec<Mark>,
-    /// The highest position that a copy has shown, or the writer at its beginning.
+    /// The highest position that a copy has shown, or the primary at its beginning.
     copied: u64,
     /// Since when Baton has known that position.
     copied_ms: u64,
     /// The highest position that each copy has shown, by region.
     shown: BTreeMap<String, u64>,
     synchronous: Option<Claim>,
-    /// By the last answer of the writer as a primary.
+    /// By the last answer in which the primary had that role.
     #[serde(with = "since_7")]
     pub(crate) rescuable: Rescuable,
     #[serde(with = "since_7")]
     pub(crate) rescue: Rescue,
-    /// The position of the stopped writer, while its files lack data that it had. A start may carry it past its old position at once.
+    /// The position of the stopped primary, while its files lack data that it had. A start may carry it past its old position at once.
     #[serde(with = "since_7")]
     pub(crate) cut: Option<u64>,
-    /// The last position of the writer that came with a checksum, and that checksum.
+    /// The last position of the primary that came with a checksum, and that checksum.
     #[serde(with = "since_8")]
     pub(crate) checksum: Option<(u64, u64)>,
 }
 
-/// By the writer's `status`, each commit after a position has waited for one of these copies.
+/// By the primary's `status`, each commit after a position has waited for one of these copies.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Claim {
     from: u64,
@@ -53,7 +53,7 @@ pub(super) struct Claim {
     is_false: bool,
 }
 
-/// The writer had acknowledged a later commit at this time, so one of the copies must have had the position since.
+/// The primary had acknowledged a later commit at this time, so one of the copies must have had the position since.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 struct Due {
     position: u64,
@@ -66,7 +66,7 @@ impl Claim {
     }
 }
 
-/// The writer had this position at least from `first` to `last`.
+/// The primary had this position at least from `first` to `last`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 struct Mark {
     position: u64,
@@ -85,14 +85,14 @@ pub(crate) fn between(from: Stamp, to: Stamp) -> u64 {
 }
 
 impl History {
-    /// The history of a new writer whose last answer was this one.
+    /// The history of a new primary whose last answer was this one.
     pub(super) fn of(status: Option<&Status>) -> History {
         let (lineage, position) =
             status.map(|status| (status.lineage.clone(), status.position)).unwrap_or_default();
         History { lineage, copied: position.unwrap_or(0), ..History::default() }
     }
 
-    /// The least position that a writer with all of its data reports, if it is asked at this time.
+    /// The least position that a primary with all of its data reports, if it is asked at this time.
     pub(crate) fn floor(&self, asked_ms: u64) -> u64 {
         self.marks.last().map_or(0, |mark| mark.position).max(if self.copied_ms < asked_ms {
             self.copied
@@ -108,7 +108,7 @@ impl History {
         }
     }
 
-    pub(super) fn note_writer(&mut self, position: u64, asked: Stamp, now: Stamp) {
+    pub(super) fn note_primary(&mut self, position: u64, asked: Stamp, now: Stamp) {
         match self.marks.last_mut() {
             Some(mark) if mark.position == position => mark.last = asked,
             _ => self.marks.push(Mark { position, first: now, last: asked }),
@@ -129,7 +129,7 @@ impl History {
         self.marks.last().map(|mark| mark.position)
     }
 
-    /// When the writer was last asked, and had all of its data.
+    /// When the primary was last asked, and had all of its data.
     pub(crate) fn last_seen(&self) -> Option<Stamp> {
         self.marks.last().map(|mark| mark.last)
     }
@@ -164,7 +164,7 @@ impl History {
         self.synchronous.as_ref().is_some_and(|claim| claim.is_false)
     }
 
-    /// The position that the writer had shown before this time, if the claim does not demand it of a copy yet.
+    /// The position that the primary had shown before this time, if the claim does not demand it of a copy yet.
     pub(crate) fn unconfirmed_before(&self, time_ms: u64) -> Option<u64> {
         let confirmed = self.confirmed_by(self.awaited()?.iter().map(String::as_str))?;
         let mark = self.marks.iter().rfind(|mark| mark.first.time_ms < time_ms)?;
@@ -172,7 +172,7 @@ impl History {
         (mark.position > confirmed.max(due)).then_some(mark.position)
     }
 
-    /// Notes that the writer has acknowledged a write that began after this time.
+    /// Notes that the primary has acknowledged a write that began after this time.
     pub(crate) fn note_acknowledged(&mut self, sent_ms: u64, now_ms: u64) {
         if let Some(position) = self.unconfirmed_before(sent_ms)
             && let Some(claim) = &mut self.synchronous
@@ -208,13 +208,13 @@ impl History {
         Some(copies.map(|region| self.shown(region)).fold(from, u64::max))
     }
 
-    /// For how long the writer had been known to have more than this position at that time.
+    /// For how long the primary had been known to have more than this position at that time.
     pub(super) fn behind_ms(&self, position: u64, asked_ms: u64) -> u64 {
         let next = self.marks.iter().find(|mark| mark.position > position);
         next.map_or(0, |mark| asked_ms.saturating_sub(mark.first.time_ms))
     }
 
-    /// The time of writes that a side at this position lacks at most, if the writer takes none after `end`.
+    /// The time of writes that a side at this position lacks at most, if the primary takes none after `end`.
     pub(super) fn loss_ms(&self, position: u64, end: Stamp) -> Option<u64> {
         let seen_ms = self.seen_loss_ms(position, end)?;
         let Some(gap) = self.rescue.gap else { return Some(seen_ms) };
@@ -244,7 +244,7 @@ mod tests {
         let mut history = History::default();
         marks
             .into_iter()
-            .for_each(|(seconds, position)| history.note_writer(position, at(seconds), at(seconds)));
+            .for_each(|(seconds, position)| history.note_primary(position, at(seconds), at(seconds)));
         history
     }
 
@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_is_behind_only_if_it_lacks_what_the_writer_had_shown_before() {
+    fn a_replica_is_behind_only_if_it_lacks_what_the_primary_had_shown_before() {
         let history = history([(10, 100), (12, 120), (14, 140)]);
         assert_eq!(
             [99, 100, 120, 140].map(|position| history.behind_ms(position, 13_000)),
@@ -268,7 +268,7 @@ mod tests {
     fn time_without_writes_is_no_loss() {
         let history = history([(10, 100), (12, 120), (500, 120)]);
         assert_eq!([100, 120].map(|position| history.loss_ms(position, at(499))), [Some(2000), Some(0)]);
-        assert_eq!(history.loss_ms(100, at(501)), Some(491_000), "the writer was not seen after its fence");
+        assert_eq!(history.loss_ms(100, at(501)), Some(491_000), "the primary was not seen after its fence");
     }
 
     #[test]

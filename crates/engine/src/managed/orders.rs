@@ -16,9 +16,9 @@ use crate::managed::succession::Clearance;
 /// An action of the pilot. Most name a side by its region.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Order {
-    /// Takes this side as the writer of a service that has none.
+    /// Takes this side as the primary of a service that has none.
     Adopt(String),
-    /// Gives the permit to the writer, or opens a copy for reading.
+    /// Gives the permit to the primary, or opens a copy for reading.
     Open(String),
     /// Lets the keeper of a side close its ports.
     Close(String),
@@ -110,7 +110,7 @@ pub enum Wish {
     Resume,
     /// The next `follow` of this side may discard all of its own commits.
     Discard(String),
-    /// Makes this side the writer, whatever that loses.
+    /// Makes this side the primary, whatever that loses.
     AcceptLoss(String),
     /// Restarts all sides in turn, or continues a restart that has stopped.
     Restart {

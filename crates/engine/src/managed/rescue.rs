@@ -1,4 +1,4 @@
-//! What is known of the transfers of the writer's log to a copy.
+//! What is known of the transfers of the primary's log to a copy.
 //!
 //! Stored since cluster version 7: append only.
 
@@ -11,10 +11,10 @@ use crate::log::Stamp;
 use crate::managed::state::ManagedState;
 use crate::managed::status::{Rescuable, Role, Status, flag, output, wrong_output};
 
-/// A part of the writer's log that a copy should get now.
+/// A part of the primary's log that a copy should get now.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Transfer {
-    /// The region of the writer.
+    /// The region of the primary.
     pub from: String,
     /// The region of the copy.
     pub to: String,
@@ -22,7 +22,7 @@ pub struct Transfer {
     pub lineage: String,
     /// The position of the copy.
     pub position: u64,
-    /// The highest position that the writer is known to have had.
+    /// The highest position that the primary is known to have had.
     pub seen: u64,
     /// When it was due.
     pub asked: Stamp,
@@ -31,9 +31,9 @@ pub struct Transfer {
 /// How `export` and `import` have ended.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct TransferResult {
-    /// The end of the writer's valid log, if `export` has reached it.
+    /// The end of the primary's valid log, if `export` has reached it.
     pub end: Option<u64>,
-    /// The writer had written more than that.
+    /// The primary had written more than that.
     pub is_damaged: bool,
     /// The size of the log with which `import` was called.
     pub bytes: u64,
@@ -64,7 +64,7 @@ pub(crate) struct Rescue {
     pub(crate) last: Option<(Transfer, TransferResult)>,
     /// The size of the log that each copy has imported since its host booted, by region.
     pub(crate) imported: BTreeMap<String, u64>,
-    /// The end of the writer's valid log, if the writer may have acknowledged more.
+    /// The end of the primary's valid log, if the primary may have acknowledged more.
     pub(crate) gap: Option<u64>,
     /// The copy whose server has stopped after an import. The log may be the cause, so no copy gets more of it.
     pub(crate) victim: Option<String>,
@@ -111,15 +111,15 @@ impl ManagedState {
         let Some(source) = self.sides.get(from).filter(|_| history.lineage.as_ref() == Some(lineage)) else {
             return;
         };
-        if let Some(end) = result.end.filter(|_| self.writer.as_ref() == Some(from) && source.fork.is_none())
+        if let Some(end) = result.end.filter(|_| self.primary.as_ref() == Some(from) && source.fork.is_none())
         {
             let is_short = result.is_damaged || history.rescuable != Rescuable::All;
-            // An end before a known position is no news about the writer, and the known positions bound the loss.
+            // An end before a known position is no news about the primary, and the known positions bound the loss.
             history.rescue.gap = (is_short && end >= transfer.seen).then_some(end);
             history.cut =
                 history.cut.or((end < transfer.seen && source.position() == Some(end)).then_some(end));
             if end >= transfer.seen && Some(end) >= history.newest() {
-                history.note_writer(end, *asked, now);
+                history.note_primary(end, *asked, now);
             }
         }
         history.rescue.last = (!result.is_unanswered).then(|| (transfer.clone(), result.clone()));

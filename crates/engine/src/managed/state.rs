@@ -32,7 +32,7 @@ const STUCK_PROMOTION_MS: u64 = 20_000;
 #[non_exhaustive]
 pub struct ManagedState {
     /// The region of the side whose data counts, even while it is down.
-    pub writer: Option<String>,
+    pub primary: Option<String>,
     pub(crate) history: History,
     /// A promotion has begun, and `status` has not shown its result.
     pub(super) promotion: Option<Promotion>,
@@ -50,7 +50,7 @@ pub struct ManagedState {
     pub health: Health,
     /// When it was first found down, unless it has served since.
     pub down_since: Option<Stamp>,
-    /// When `status` was last asked, and showed a writer that served.
+    /// When `status` was last asked, and showed a primary that served.
     pub served: Option<Stamp>,
     /// It needs a person.
     pub is_asking: bool,
@@ -64,7 +64,7 @@ pub struct ManagedState {
     /// The journals that have spoken for its sides, oldest first.
     #[serde(with = "since_7")]
     pub(super) journals: VecDeque<AgentInstance>,
-    /// The pause that has ended, until the writer has shown which database it has.
+    /// The pause that has ended, until the primary has shown which database it has.
     #[serde(with = "since_7")]
     pub(super) ended_pause: Option<Pause>,
     /// While it is being deleted: the sides on which `release` has not succeeded, each with its last failure.
@@ -108,12 +108,12 @@ pub struct StatusFailure {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Promotion {
-    pub(super) former_writer: String,
-    /// The new writer's lineage and position before it.
+    pub(super) former_primary: String,
+    /// The new primary's lineage and position before it.
     pub(super) lineage: Option<String>,
     pub(super) position: Option<u64>,
     pub(super) succeeded_ms: Option<u64>,
-    /// The other sides may discard all commits that the new writer lacks.
+    /// The other sides may discard all commits that the new primary lacks.
     pub(super) is_accepted: bool,
     /// Another side may have been promoted from the same data, and may have chosen the same lineage.
     #[serde(with = "since_7")]
@@ -148,13 +148,13 @@ pub struct SideState {
     pub changed_ms: u64,
     /// The attempts that have begun and may still act, by token.
     pub attempts: BTreeMap<u64, Verb>,
-    /// How its data relates to the writer's.
+    /// How its data relates to the primary's.
     pub relation: Relation,
     /// A person lets it discard its own commits.
     pub may_discard: bool,
-    /// It is the writer, and its last answer had all data that was ever seen.
-    pub is_whole: bool,
-    /// Its later positions may belong to another history: it ran as a writer that had lost data, or two promotions began here.
+    /// It is the primary, and its last answer had all data that was ever seen.
+    pub has_all_data: bool,
+    /// Its later positions may belong to another history: it ran as a primary that had lost data, or two promotions began here.
     pub(crate) fork: Option<u64>,
     /// Since when no answer has shown a primary or a new position.
     pub(crate) idle: Option<Stamp>,
@@ -162,7 +162,7 @@ pub struct SideState {
     pub(crate) closed: Option<Stamp>,
     /// Its traffic, in an active-active service.
     pub share: Share,
-    /// For how long it has seemed to serve as the writer, since a request last succeeded, and until its last answer.
+    /// For how long it has seemed to serve as the primary, since a request last succeeded, and until its last answer.
     #[serde(with = "since_7")]
     pub unserved_ms: u64,
     /// What `examine` has found.
@@ -202,19 +202,19 @@ pub struct Examination {
     pub gap_ms: Option<u64>,
 }
 
-/// How the data of a side relates to the writer's.
+/// How the data of a side relates to the primary's.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Relation {
-    /// It becomes a copy when it follows in the writer's lineage.
+    /// It becomes a copy when it follows in the primary's lineage.
     #[default]
     Stale,
     /// Its position counts.
     Copy,
-    /// It may have commits that the writer lacks, so only `follow` makes it a copy.
+    /// It may have commits that the primary lacks, so only `follow` makes it a copy.
     Former,
     /// Clients may have written to it without the permit, or `follow` has found such commits, so it needs a person.
     Diverged,
-    /// The writer was chosen without its answer, or by a person. Nobody has announced the loss of another lineage that it may have.
+    /// The primary was chosen without its answer, or by a person. Nobody has announced the loss of another lineage that it may have.
     Unchecked,
 }
 
@@ -224,7 +224,7 @@ pub enum Relation {
 pub struct Task {
     /// Its plan.
     pub job: Job,
-    /// The writer when it was started. For `drain` and `admit`, the region of the runner.
+    /// The primary when it was started. For `drain` and `admit`, the region of the runner.
     pub from: String,
     /// The side on which it works.
     pub side: String,
@@ -238,7 +238,7 @@ pub struct Task {
     /// The copies for which `synchronize` lets commits wait.
     pub(crate) copies: Vec<String>,
     pub(crate) share: Option<ShareChange>,
-    /// It is a failover from a writer that was down, and not from one that only failed its canary.
+    /// It is a failover from a primary that was down, and not from one that only failed its canary.
     #[serde(with = "since_7")]
     pub may_yield: bool,
     /// What its promotion loses apart from the newest writes.
@@ -366,18 +366,18 @@ impl ManagedState {
         self.promotion.is_some()
     }
 
-    pub(crate) fn former_writer(&self) -> Option<&str> {
-        Some(&self.promotion.as_ref()?.former_writer)
+    pub(crate) fn former_primary(&self) -> Option<&str> {
+        Some(&self.promotion.as_ref()?.former_primary)
     }
 
-    /// Whether the last answer of the writer was that of another database, as after an upgrade.
+    /// Whether the last answer of the primary was that of another database, as after an upgrade.
     pub fn has_other_database(&self) -> bool {
-        let status = self.writer.as_ref().and_then(|writer| self.sides.get(writer)?.status.as_ref());
+        let status = self.primary.as_ref().and_then(|primary| self.sides.get(primary)?.status.as_ref());
         let known = status.filter(|status| status.lineage.is_some()).zip(self.history.lineage.as_ref());
         self.promotion.is_none() && known.is_some_and(|(status, lineage)| !status.is_related_to(lineage))
     }
 
-    /// Whether the writer says that its commits wait for a copy, and the canary has shown that they do not.
+    /// Whether the primary says that its commits wait for a copy, and the canary has shown that they do not.
     pub fn has_false_claim(&self) -> bool {
         self.history.has_false_claim()
     }
@@ -401,13 +401,13 @@ impl ManagedState {
         self.remembers_pages(now_ms) && self.paged.iter().any(covers)
     }
 
-    /// Whether the last answer of a side had the writer's lineage.
+    /// Whether the last answer of a side had the primary's lineage.
     pub fn has_lineage(&self, region: &str) -> bool {
         let own = self.sides.get(region).and_then(|side| side.status.as_ref()?.lineage.as_ref());
         own.is_some() && own == self.history.lineage.as_ref()
     }
 
-    /// Whether `follow` must trust nothing that a side has beyond the writer's data, or in its place.
+    /// Whether `follow` must trust nothing that a side has beyond the primary's data, or in its place.
     pub(crate) fn discards_all(&self, region: &str, rules: Rules) -> bool {
         self.sides.get(region).is_some_and(|side| {
             let is_twin =
@@ -416,7 +416,7 @@ impl ManagedState {
         })
     }
 
-    /// How far a copy was behind the writer at its last answer.
+    /// How far a copy was behind the primary at its last answer.
     pub fn behind_ms(&self, region: &str) -> Option<u64> {
         Some(self.history.behind_ms(self.intact_position(region)?, self.sides.get(region)?.asked_ms))
     }
@@ -428,12 +428,12 @@ impl ManagedState {
         side?.position().filter(|position| *position >= self.history.shown(region))
     }
 
-    /// The time of writes that are lost at most if this side serves next, and the writer takes none after `end`.
+    /// The time of writes that are lost at most if this side serves next, and the primary takes none after `end`.
     pub(crate) fn loss_ms(&self, region: &str, end: Stamp) -> Option<u64> {
         let side = self.sides.get(region)?;
         let position = side.position().filter(|_| self.has_lineage(region))?;
-        if self.writer.as_deref() == Some(region) {
-            return if side.is_whole {
+        if self.primary.as_deref() == Some(region) {
+            return if side.has_all_data {
                 Some(0)
             } else {
                 self.history.loss_ms(side.fork.unwrap_or(position).min(position), end)
@@ -461,6 +461,7 @@ mod tests {
             assert_eq!(record.has_paged(&question, Health::Down, time_ms), page.is_none());
             record.note_report(
                 &Report { health: Health::Down, is_asking, page },
+                false,
                 Stamp { time_ms, wall_ms: 0 },
             );
         }

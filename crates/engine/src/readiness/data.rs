@@ -40,7 +40,7 @@ impl Survey {
     fn managed_risk(&self, state: &State, service: &ManagedService<'_>, to: &str) -> DataRisk {
         let (mut risk, name) = (DataRisk::default(), service.name);
         let is_left = |region: &&str| {
-            service.may_take_over(region) && service.writer() != Some(region) && !self.assumes_lost(region)
+            service.may_take_over(region) && service.primary() != Some(region) && !self.assumes_lost(region)
         };
         let others =
             service.file.sides.iter().map(|side| side.region.as_str()).filter(|region| *region != to);

@@ -76,7 +76,7 @@ impl Transition<'_> {
                     record.note_change(side, now_ms);
                 });
             }
-            Some(Verb::Verify) if !has_data => self.change_managed(&name, |record| record.set_writer(side)),
+            Some(Verb::Verify) if !has_data => self.change_managed(&name, |record| record.set_primary(side)),
             _ => {}
         }
     }

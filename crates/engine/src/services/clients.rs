@@ -35,7 +35,7 @@ impl ServiceState {
                     .sides
                     .iter()
                     .filter(|(_, side)| side.share.percent.is_some() && side.share.drained_by.is_none());
-                managed.writer.iter().chain(shared.map(|(region, _)| region)).map(String::as_str).collect()
+                managed.primary.iter().chain(shared.map(|(region, _)| region)).map(String::as_str).collect()
             }
             None => {
                 let is_wanted = |region: &&String| {

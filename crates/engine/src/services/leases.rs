@@ -104,7 +104,7 @@ impl Services {
     }
 
     /// Closes a copy that has become a writer.
-    pub(crate) fn close_writer(&mut self, at: Moment, key: SideKey<'_>) {
+    pub(crate) fn close_primary(&mut self, at: Moment, key: SideKey<'_>) {
         self.change_lease(at, key, Lease::revoke);
         if let Some(side) = self.get_mut(key.0).and_then(|record| record.sides.get_mut(key.1)) {
             side.history.has_own_writes = true;

@@ -100,7 +100,7 @@ impl<'a> Records<'a> {
     /// The region in which a service would be after it has left a site.
     pub(crate) fn destination(&self, name: &str, is_left: impl Fn(&str) -> bool) -> Option<&'a str> {
         let Some(service) = self.managed(name) else { return self.active(name).next() };
-        service.writer().filter(|writer| !is_left(writer)).or_else(|| service.likely_successor(is_left))
+        service.primary().filter(|primary| !is_left(primary)).or_else(|| service.likely_successor(is_left))
     }
 
     /// The managed service for which a plan was generated.
@@ -111,26 +111,26 @@ impl<'a> Records<'a> {
 }
 
 impl<'a> ManagedService<'a> {
-    /// The region of the writer.
-    pub fn writer(&self) -> Option<&'a str> {
-        self.record.writer.as_deref()
+    /// The region of the primary.
+    pub fn primary(&self) -> Option<&'a str> {
+        self.record.primary.as_deref()
     }
 
-    /// The writer, if it has got another database during a pause. Only a person knows which side counts then.
-    pub fn replaced_writer(&self) -> Option<&'a str> {
+    /// The primary, if it has got another database during a pause. Only a person knows which side counts then.
+    pub fn replaced_primary(&self) -> Option<&'a str> {
         let is_replaced = self.record.pause.is_some() && self.record.has_other_database();
-        self.writer().filter(|_| is_replaced && self.rules.notices_other_database())
+        self.primary().filter(|_| is_replaced && self.rules.notices_other_database())
     }
 
-    /// The sides whose `release` is due, each with its last failure. The writer comes last, because its copies use its slots.
+    /// The sides whose `release` is due, each with its last failure. The primary comes last, because its copies use its slots.
     pub fn due_releases(&self) -> Vec<(&'a str, Option<&'a str>)> {
         let is_off =
             |region: &str| self.lease_of(region).is_some_and(|(lease, side)| lease.is_declared_off(side));
         let left = self.record.unreleased.iter().flatten().filter(|(region, _)| !is_off(region));
-        let (writer, copies): (Vec<_>, Vec<_>) = left
+        let (primary, copies): (Vec<_>, Vec<_>) = left
             .map(|(region, failure)| (region.as_str(), failure.as_deref()))
-            .partition(|(region, _)| self.writer() == Some(region));
-        if copies.is_empty() { writer } else { copies }
+            .partition(|(region, _)| self.primary() == Some(region));
+        if copies.is_empty() { primary } else { copies }
     }
 
     /// A side whose keeper could not confirm the end of the lease. Nothing is recovered without a lease, so a deletion keeps it until then.
@@ -198,9 +198,9 @@ impl<'a> ManagedService<'a> {
         self.regions.is_silent(region) || self.is_declared_lost(region)
     }
 
-    /// The region of the writer, if that is gone and the service does not serve.
-    pub(crate) fn lost_writer(&self) -> Option<&'a str> {
-        self.writer().filter(|writer| !self.record.health.serves() && self.is_gone(writer))
+    /// The region of the primary, if that is gone and the service does not serve.
+    pub(crate) fn lost_primary(&self) -> Option<&'a str> {
+        self.primary().filter(|primary| !self.record.health.serves() && self.is_gone(primary))
     }
 
     /// Whether a person has declared its region lost, or a step has turned all machines there off.
@@ -239,7 +239,7 @@ impl<'a> ManagedService<'a> {
             .record
             .history
             .checksum
-            .filter(|_| self.writer() == Some(region) && !self.record.is_promoting());
+            .filter(|_| self.primary() == Some(region) && !self.record.is_promoting());
         [
             (SERVER_NUMBERS, Some(numbers.join(",")).filter(|text| !text.is_empty())),
             (SEEN_LOG, seen.map(|(position, checksum)| format!("{position}:{checksum}"))),
@@ -253,15 +253,15 @@ impl<'a> ManagedService<'a> {
         self.has_agent(region) && self.has_keeper(region) && self.role(region).is_none()
     }
 
-    /// Whether a side is the writer, and its present answer has all data that was ever seen.
-    pub fn is_whole(&self, region: &str) -> bool {
-        let side = self.record.sides.get(region).filter(|_| self.writer() == Some(region));
-        side.is_some_and(|side| side.is_whole && side.is_current() && side.failure.is_none())
+    /// Whether a side is the primary, and its present answer has all data that was ever seen.
+    pub fn has_all_data(&self, region: &str) -> bool {
+        let side = self.record.sides.get(region).filter(|_| self.primary() == Some(region));
+        side.is_some_and(|side| side.has_all_data && side.is_current() && side.failure.is_none())
     }
 
     /// How old the data of a copy is, if clients can read there. Without a primary, no copy follows, and readers should stay.
     pub fn read_lag_ms(&self, region: &str) -> Option<u64> {
-        let is_served = self.writer().is_some_and(|writer| self.role(writer) == Some(Role::Primary));
+        let is_served = self.primary().is_some_and(|primary| self.role(primary) == Some(Role::Primary));
         let (lease, side) = self.lease_of(region)?;
         let is_usable = self.role(region) == Some(Role::Standby)
             && self.is_open(region)
@@ -273,7 +273,7 @@ impl<'a> ManagedService<'a> {
         Some(self.record.behind_ms(region)?.max(unapplied_ms).max(apart_ms))
     }
 
-    /// Whether a side is a copy that receives the writer's commits.
+    /// Whether a side is a copy that receives the primary's commits.
     pub fn follows(&self, region: &str) -> bool {
         let side = self.record.sides.get(region).filter(|side| side.relation == Relation::Copy);
         self.role(region) == Some(Role::Standby)

@@ -94,7 +94,7 @@ pub struct ServiceState {
     pub(super) lease: Option<Box<Lease>>,
     #[serde(with = "since_5")]
     pub(super) newest_move: Option<Box<NewestMove>>,
-    /// With it, the activity of the sides only repeats who the writer is.
+    /// With it, the activity of the sides only repeats who the primary is.
     #[serde(with = "since_6")]
     pub(super) managed: Option<Box<ManagedState>>,
     #[serde(with = "since_6")]

@@ -85,8 +85,8 @@ impl Script {
             let role = service.role(region).map_or("unknown", Role::word);
             let ports = if service.is_open(region) { "open" } else { "closed" };
             let data = match service.loss_ms(region) {
-                _ if service.is_whole(region) => "the writer, with all data".to_owned(),
-                _ if service.writer() == Some(region) => "the writer".to_owned(),
+                _ if service.has_all_data(region) => "the writer, with all data".to_owned(),
+                _ if service.primary() == Some(region) => "the writer".to_owned(),
                 Some(ms) => format!("{:?}, would lose {ms} ms", side.relation),
                 None => format!("{:?}", side.relation),
             };

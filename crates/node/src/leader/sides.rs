@@ -109,7 +109,7 @@ impl SideQuestion {
                 .role(&self.region)
                 .filter(|_| service.record.tasks.is_empty() && service.unheard_keeper().is_none())?;
             let awaits_promotion = role == Role::Standby
-                && service.writer() == Some(&self.region)
+                && service.primary() == Some(&self.region)
                 && service.record.pause.is_none();
             Some((self.query(service, service.file.release.as_ref()?, &[])?, awaits_promotion))
         })?;
@@ -268,7 +268,7 @@ pub(super) fn side_query(
     verb: &Probe,
     more: &[(&str, &str)],
 ) -> Option<(String, Query)> {
-    let mut params = service.file.values(service.file.side(region)?, service.writer());
+    let mut params = service.file.values(service.file.side(region)?, service.primary());
     params.extend(more.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
     let agent = &service.asked_agent(region)?.join;
     let mut query = verb_query(verb, params)?.with_region(&agent.region);

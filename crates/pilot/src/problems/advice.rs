@@ -37,47 +37,47 @@ pub(super) fn advise<'a>(facts: &Facts<'a>, why: Why<'a>) -> Advice<'a> {
     );
     let next = match facts.service.role(rival) {
         _ if !facts.service.has_agent(rival) => facts.service.remedy(rival, Obstacle::NoAgent),
-        // Baton starts the writer itself.
-        Some(Role::Stopped) if rival != facts.writer => Next::StartServer(name, rival),
+        // Baton starts the primary itself.
+        Some(Role::Stopped) if rival != facts.primary => Next::StartServer(name, rival),
         _ => show(facts),
     };
     advice(text, next)
 }
 
 fn render<'a>(facts: &Facts<'a>, why: Why<'a>) -> Advice<'a> {
-    let (service, writer) = (&facts.service, facts.writer);
+    let (service, primary) = (&facts.service, facts.primary);
     match why {
         Why::Moving(run) if facts.is_promotion_stuck() => {
-            Advice { needs_person: Some(true), ..advice(standstill_of(facts, writer), Next::ShowRun(run)) }
+            Advice { needs_person: Some(true), ..advice(standstill_of(facts, primary), Next::ShowRun(run)) }
         }
         Why::Moving(run) => {
             let side = &service.record.tasks[run].side;
-            // The outage names the failure of a side that is the writer by now.
-            let failure = last_failure(facts, Job::Move, side).filter(|_| side != writer);
+            // The outage names the failure of a side that is the primary by now.
+            let failure = last_failure(facts, Job::Move, side).filter(|_| side != primary);
             let verb = if facts.has_just_failed(Job::Move, side) { "tries again" } else { "moves it" };
             let text = Vec::from_iter(failure.into_iter().chain([format!("{run} {verb}")])).join(". ");
             let is_stuck = facts.own_outage_ms() >= MAX_SILENCE_MS || keeps_failing(facts, Job::Move, side);
             Advice { needs_person: Some(is_stuck), ..advice(text, show(facts)) }
         }
         Why::AutomationOff => advice("Automation is off".to_owned(), Next::EnableAutomation),
-        Why::AgentAway => advice(None, service.remedy(writer, Obstacle::NoAgent)),
+        Why::AgentAway => advice(None, service.remedy(primary, Obstacle::NoAgent)),
         Why::PromotionUnsettled => {
             let text = "`status` has not shown the result of its promotion".to_owned();
             Advice {
-                needs_person: Some(keeps_failing(facts, Job::Move, writer)),
+                needs_person: Some(keeps_failing(facts, Job::Move, primary)),
                 ..advice(text, show(facts))
             }
         }
         Why::CommitsBlocked | Why::Closed | Why::NothingToDo => advice(None, show(facts)),
-        Why::MayReturn if !facts.side(writer).is_current() && is_returning(facts, writer) => {
+        Why::MayReturn if !facts.side(primary).is_current() && is_returning(facts, primary) => {
             advice(None, show(facts))
         }
         Why::OldSnapshot => {
-            let loss = service.promotion_loss_ms(writer).map_or(String::new(), duration::describe);
+            let loss = service.promotion_loss_ms(primary).map_or(String::new(), duration::describe);
             let text = format!(
                 "It has restarted from a snapshot that may lack up to {loss} of writes. That is beyond the objective, and no replica has its data"
             );
-            Advice { needs_person: Some(true), ..advice(text, Next::AcceptLoss(service.name, writer)) }
+            Advice { needs_person: Some(true), ..advice(text, Next::AcceptLoss(service.name, primary)) }
         }
         Why::Unfenced(other) => {
             let next = service.way_to_fence(other);
@@ -93,26 +93,26 @@ fn render<'a>(facts: &Facts<'a>, why: Why<'a>) -> Advice<'a> {
             show(facts),
         ),
         Why::Takeover(Takeover::Obstructed(side, obstacle)) => advise_despite(facts, side, obstacle, None),
-        Why::Takeover(Takeover::OnlyWriter(_)) if service.obstacle(writer).is_none() => {
-            advise_move(facts, writer)
+        Why::Takeover(Takeover::OnlyPrimary(_)) if service.obstacle(primary).is_none() => {
+            advise_move(facts, primary)
         }
-        Why::Takeover(Takeover::OnlyWriter(other)) => {
-            advise_despite(facts, writer, facts.obstacle_for_person(writer), Some(other))
+        Why::Takeover(Takeover::OnlyPrimary(other)) => {
+            advise_despite(facts, primary, facts.obstacle_for_person(primary), Some(other))
         }
         Why::Takeover(Takeover::Nobody) => match &service.file.beside {
             Some(other) if facts.missing_need().is_some() => {
                 advice(format!("It runs beside {other}, and waits for that"), Next::Show(other))
             }
-            _ if !service.has_agent(writer) => render(facts, Why::AgentAway),
+            _ if !service.has_agent(primary) => render(facts, Why::AgentAway),
             _ => advice(None, show(facts)),
         },
-        // Baton works on the writer. The person learns what is left if that fails.
+        // Baton works on the primary. The person learns what is left if that fails.
         _ => render(facts, standstill(facts)),
     }
 }
 
 fn advise_move<'a>(facts: &Facts<'a>, side: &'a str) -> Advice<'a> {
-    let (service, writer) = (&facts.service, facts.writer);
+    let (service, primary) = (&facts.service, facts.primary);
     if facts.has_just_failed(Job::Move, side) {
         let needs_person = keeps_failing(facts, Job::Move, side).then_some(true);
         return Advice { needs_person, ..advice(last_failure(facts, Job::Move, side), show(facts)) };
@@ -126,15 +126,15 @@ fn advise_move<'a>(facts: &Facts<'a>, side: &'a str) -> Advice<'a> {
     if service.record.tasks.values().any(|task| task.job == Job::Move) {
         return advice(text, show(facts));
     }
-    let next = if side == writer {
+    let next = if side == primary {
         Next::AcceptLoss(service.name, side)
     } else if facts.condition.is_open() {
         Next::FailOver(service.name, side)
     } else {
         Next::Enter(service.name, side)
     };
-    let is_lost = !facts.answers(writer) || facts.ports(writer) == Ports::RunOut;
-    let stays_down = is_lost || facts.has_had_its_chance() || facts.has_just_failed(Job::Start, writer);
+    let is_lost = !facts.answers(primary) || facts.ports(primary) == Ports::RunOut;
+    let stays_down = is_lost || facts.is_restart_budget_spent() || facts.has_just_failed(Job::Start, primary);
     let asks = facts.condition.needs_successor() && stays_down && !service.file.is_automatic;
     Advice { needs_person: asks.then_some(true), ..advice(text, next) }
 }
@@ -149,7 +149,7 @@ fn advise_despite<'a>(
     let service = &facts.service;
     let next =
         if obstacle == Obstacle::NoKeeper { Next::CheckKeeper(side) } else { service.remedy(side, obstacle) };
-    let may_lack_writes = service.restored_writes(facts.writer) == Rescuable::None;
+    let may_lack_writes = service.restored_writes(facts.primary) == Rescuable::None;
     let way_out = match (&next, lesser) {
         (Next::AcceptLoss(..), Some(other)) if facts.side(other).position().is_some() => {
             format!(". {other} has less data")
@@ -157,7 +157,7 @@ fn advise_despite<'a>(
         (Next::CheckAgent(_) | Next::ListAgents, _) if facts.has_lost_data() || may_lack_writes => {
             format!(
                 ". If the data in {side} is gone for good, `{}` gives it up",
-                Next::AcceptLoss(service.name, facts.writer)
+                Next::AcceptLoss(service.name, facts.primary)
             )
         }
         _ if obstacle == Obstacle::NoKeeper => String::new(),

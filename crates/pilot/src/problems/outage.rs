@@ -17,7 +17,7 @@ use crate::verdict::Why;
 const RETURN_MS: u64 = 5000;
 
 pub(super) fn outage<'a>(facts: &Facts<'a>, why: Why<'a>) -> Option<Concern> {
-    let (name, writer) = (facts.service.name, facts.writer);
+    let (name, primary) = (facts.service.name, facts.primary);
     let serves = facts.condition.serves();
     if serves == Some(true) {
         return None;
@@ -25,8 +25,8 @@ pub(super) fn outage<'a>(facts: &Facts<'a>, why: Why<'a>) -> Option<Concern> {
     let is_late =
         facts.own_outage_ms() >= PATIENCE_MS && !facts.regions().any(|region| is_returning(facts, region));
     let failure =
-        [Job::Start, Job::Move].into_iter().find_map(|job| Some((job, last_failure(facts, job, writer)?)));
-    let is_failing = failure.as_ref().is_some_and(|(job, _)| keeps_failing(facts, *job, writer));
+        [Job::Start, Job::Move].into_iter().find_map(|job| Some((job, last_failure(facts, job, primary)?)));
+    let is_failing = failure.as_ref().is_some_and(|(job, _)| keeps_failing(facts, *job, primary));
     let Advice { text, next, needs_person } = advise(facts, why);
     let state = format_outage(name, serves.is_some(), &cause(facts));
     let sentences = [state]
@@ -49,11 +49,11 @@ pub(super) fn is_returning(facts: &Facts<'_>, region: &str) -> bool {
         && [Job::Start, Job::Move].into_iter().all(|job| facts.streak(job, region).len() <= 1)
 }
 
-/// Why the writer does not serve.
+/// Why the primary does not serve.
 pub(crate) fn cause(facts: &Facts<'_>) -> String {
-    let (service, writer) = (&facts.service, facts.writer);
+    let (service, primary) = (&facts.service, facts.primary);
     let of_canary = facts.canary.outage().filter(|_| facts.condition != Condition::Down);
-    match facts.ports(writer) {
+    match facts.ports(primary) {
         _ if let Some(task) = facts.moving().filter(|task| !task.is_automatic) => {
             format!(
                 "a {} has requested a move to {}",
@@ -62,34 +62,36 @@ pub(crate) fn cause(facts: &Facts<'_>) -> String {
             )
         }
         _ if facts.moving().is_some_and(|task| task.from == task.side) => {
-            format!("{writer} runs as a standby")
+            format!("{primary} runs as a standby")
         }
         _ if facts.commits() == Some(Commits::Blocked) && !facts.has_lost_data() => {
-            format!("the commits in {writer} wait for a copy that is gone")
+            format!("the commits in {primary} wait for a copy that is gone")
         }
-        Ports::RunOut => format!("the lease of {writer} has run out"),
+        Ports::RunOut => format!("the lease of {primary} has run out"),
         Ports::Unwatched | Ports::Unheard
-            if facts.has_data() && !service.has_keeper(writer) && service.role(writer).is_none() =>
+            if facts.has_data() && !service.has_keeper(primary) && service.role(primary).is_none() =>
         {
-            format!("{writer} does not answer")
+            format!("{primary} does not answer")
         }
         _ if service.record.is_promoting()
-            && facts.side(writer).is_changing()
-            && service.has_agent(writer) =>
+            && facts.side(primary).is_changing()
+            && service.has_agent(primary) =>
         {
-            format!("{writer} is not promoted yet")
+            format!("{primary} is not promoted yet")
         }
         _ if let Some(cause) = of_canary => cause,
-        _ if facts.has_lost_data() => format!("{writer} lacks data that it had, or has another history"),
-        Ports::Down if facts.is(writer, Role::Primary) => {
-            format!("the keeper in {writer} finds no server on a port that it protects")
+        _ if facts.has_lost_data() => format!("{primary} lacks data that it had, or has another history"),
+        Ports::Down if facts.is(primary, Role::Primary) => {
+            format!("the keeper in {primary} finds no server on a port that it protects")
         }
-        Ports::Closed | Ports::Following if facts.is(writer, Role::Primary) => format!("{writer} is closed"),
-        _ => describe(facts, writer),
+        Ports::Closed | Ports::Following if facts.is(primary, Role::Primary) => {
+            format!("{primary} is closed")
+        }
+        _ => describe(facts, primary),
     }
 }
 
-pub(super) fn no_writer(facts: &Facts<'_>) -> Concern {
+pub(super) fn no_primary(facts: &Facts<'_>) -> Concern {
     let (service, name) = (&facts.service, facts.service.name);
     let sides = Vec::from_iter(facts.regions().map(|region| describe(facts, region))).join(", and ");
     let mut text = format!("Baton cannot tell which side of {name} has the data that counts: {sides}");

@@ -23,7 +23,7 @@ pub(super) fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Concern> {
         // The problems of keepers say more.
         Some(Obstacle::NoKeeper) => return None,
         Some(Obstacle::Never) => {
-            let text = || format!("{region} does not follow {}", facts.writer);
+            let text = || format!("{region} does not follow {}", facts.primary);
             return (facts.has_data() && !service.follows(region))
                 .then(|| concern(false, text(), show(facts)));
         }
@@ -35,7 +35,7 @@ pub(super) fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Concern> {
         }
         None if !facts.has_data() => return None,
         None | Some(Obstacle::Loss(None)) if !service.follows(region) => {
-            (format!("{region} does not follow {}", facts.writer), show(facts))
+            (format!("{region} does not follow {}", facts.primary), show(facts))
         }
         Some(obstacle) => (service.describe(region, obstacle), show(facts)),
         None if service.has_gap(region) => return None,
@@ -45,7 +45,7 @@ pub(super) fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Concern> {
         ),
         None if !service.takes_clients(region) => (format!("{region} is still closed"), show(facts)),
         None if !service.is_witness(region) => {
-            (format!("{} has not confirmed a lease that can run out", facts.writer), show(facts))
+            (format!("{} has not confirmed a lease that can run out", facts.primary), show(facts))
         }
         None => return None,
     };
@@ -84,12 +84,12 @@ pub(super) fn crashing_copy(facts: &Facts<'_>, region: &str) -> Option<Concern> 
 }
 
 pub(super) fn false_claim(facts: &Facts<'_>) -> Option<Concern> {
-    let (name, writer) = (facts.service.name, facts.writer);
+    let (name, primary) = (facts.service.name, facts.primary);
     if !facts.service.record.has_false_claim() {
         return None;
     }
     let text = format!(
-        "{name} in {writer} says that its commits wait for a copy, but it has acknowledged a write that no copy had. \
+        "{name} in {primary} says that its commits wait for a copy, but it has acknowledged a write that no copy had. \
          So a failover can lose writes. Pause the service, let only its sides confirm commits, and resume it"
     );
     Some(concern(true, text, Next::Pause(name)))
@@ -122,20 +122,20 @@ pub(crate) fn unattended(facts: &Facts<'_>) -> Vec<Concern> {
 }
 
 pub(super) fn unrouted(facts: &Facts<'_>) -> Option<Concern> {
-    let (name, writer) = (facts.service.name, facts.writer);
+    let (name, primary) = (facts.service.name, facts.primary);
     (!facts.is_routed()).then(|| {
-        concern(false, format!("`route` has not pointed the clients of {name} at {writer} yet"), show(facts))
+        concern(false, format!("`route` has not pointed the clients of {name} at {primary} yet"), show(facts))
     })
 }
 
 pub(super) fn while_serving(facts: &Facts<'_>) -> Vec<Concern> {
-    let (service, name, writer) = (&facts.service, facts.service.name, facts.writer);
+    let (service, name, primary) = (&facts.service, facts.service.name, facts.primary);
     let mut all = Vec::new();
-    if !service.has_agent(writer) {
+    if !service.has_agent(primary) {
         all.push(concern(
             false,
-            service.describe(writer, Obstacle::NoAgent),
-            service.remedy(writer, Obstacle::NoAgent),
+            service.describe(primary, Obstacle::NoAgent),
+            service.remedy(primary, Obstacle::NoAgent),
         ));
     }
     all.extend(unrouted(facts));
@@ -158,7 +158,7 @@ pub(super) fn while_serving(facts: &Facts<'_>) -> Vec<Concern> {
     if facts.commits() == Some(Commits::Alone) {
         all.push(concern(false, format!("the commits of {name} wait for no copy"), show(facts)));
     }
-    if facts.has_data() && facts.age_ms(writer) >= MAX_STILL_MS && !facts.has_shown_a_commit() {
+    if facts.has_data() && facts.age_ms(primary) >= MAX_STILL_MS && !facts.has_shown_a_commit() {
         let text = format!(
             "the `position` of {name} has never risen, so Baton would not notice that a copy lacks writes. Write something, or correct `status`"
         );

@@ -69,7 +69,7 @@ pub(super) fn failing_verb(facts: &Facts<'_>, region: &str) -> Option<Concern> {
         _ if facts.has_data() => !service.follows(region),
         _ => facts.beside() == Some(region),
     };
-    let jobs: &[Job] = match region == facts.writer {
+    let jobs: &[Job] = match region == facts.primary {
         true => &[Job::Route, Job::Synchronize],
         false if facts.has_data() => &[Job::Follow, Job::Stop, Job::Start],
         false => &[Job::Stop, Job::Move],

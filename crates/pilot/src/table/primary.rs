@@ -16,12 +16,12 @@ use crate::verdict::Why;
 const AWAY_MS: u64 = 3000;
 
 pub(super) fn find_primary<'a>(facts: &Facts<'a>) -> Verdict<'a> {
-    if facts.has_writer() {
+    if facts.has_primary() {
         return Pass;
     }
     match first_primary(facts) {
-        Some(region) => Verdict::act(Order::Adopt(region.into()), Why::WriterFound(region)),
-        None => Wait(Why::WriterUnknown),
+        Some(region) => Verdict::act(Order::Adopt(region.into()), Why::PrimaryFound(region)),
+        None => Wait(Why::PrimaryUnknown),
     }
 }
 
@@ -49,13 +49,13 @@ pub(super) fn continue_move<'a>(facts: &Facts<'a>) -> Verdict<'a> {
     let Some(((run, task), choice)) = facts.state.managed_move(facts.service.name).zip(choose(facts)) else {
         return Pass;
     };
-    let primary = facts.writer;
+    let primary = facts.primary;
     let clearance = match choice {
         Choice::Promote(side) if side == task.side && task.is_automatic => Clearance::Granted,
         Choice::Promote(side)
-            if side == primary && facts.is(side, Role::Primary) && facts.service.is_whole(side) =>
+            if side == primary && facts.is(side, Role::Primary) && facts.service.has_all_data(side) =>
         {
-            return Verdict::Act(vec![Order::Cancel(run.into()), Order::Open(side.into())], Why::WriterBack);
+            return Verdict::Act(vec![Order::Cancel(run.into()), Order::Open(side.into())], Why::PrimaryBack);
         }
         Choice::Promote(side) => return move_to(side),
         Choice::Ask => Clearance::Denied,
@@ -86,11 +86,11 @@ pub(super) fn end_promotion<'a>(facts: &Facts<'a>) -> Verdict<'a> {
 
 /// Only the log of a server at rest has an end that a rescue can reach.
 pub(super) fn stop_fenced_primary<'a>(facts: &Facts<'a>) -> Verdict<'a> {
-    let (service, writer) = (&facts.service, facts.writer);
+    let (service, primary) = (&facts.service, facts.primary);
     let Some((id, failover)) = facts.failover().filter(|(_, task)| service.needs_stop(task)) else {
         return Pass;
     };
-    let side = facts.side(writer);
+    let side = facts.side(primary);
     let may_stay = failover.may_yield
         && side.failure.is_none()
         && (!side.is_current() || side.asked_ms <= failover.began_ms);
@@ -98,17 +98,17 @@ pub(super) fn stop_fenced_primary<'a>(facts: &Facts<'a>) -> Verdict<'a> {
         return Pass;
     }
     let mut tasks = service.record.tasks.iter();
-    match tasks.find(|(id, task)| task.job == Job::Start && task.side == writer && facts.state.goes_on(id)) {
+    match tasks.find(|(id, task)| task.job == Job::Start && task.side == primary && facts.state.goes_on(id)) {
         Some((start, _)) => Verdict::act(Order::Cancel(start.clone()), Why::Moving(id)),
-        None => run(facts, Job::Stop, writer, Why::Moving(id)),
+        None => run(facts, Job::Stop, primary, Why::Moving(id)),
     }
 }
 
 /// Its commits would begin a history that the copy does not share.
 pub(super) fn close_damaged_primary<'a>(facts: &Facts<'a>) -> Verdict<'a> {
-    let is_damaged = facts.is(facts.writer, Role::Primary) && !facts.service.is_whole(facts.writer);
-    if is_damaged && facts.holds_permit(facts.writer) {
-        Verdict::act(Order::Close(facts.writer.into()), Why::LostData)
+    let is_damaged = facts.is(facts.primary, Role::Primary) && !facts.service.has_all_data(facts.primary);
+    if is_damaged && facts.holds_permit(facts.primary) {
+        Verdict::act(Order::Close(facts.primary.into()), Why::LostData)
     } else {
         Pass
     }
@@ -117,7 +117,7 @@ pub(super) fn close_damaged_primary<'a>(facts: &Facts<'a>) -> Verdict<'a> {
 pub(super) fn stay_beside<'a>(facts: &Facts<'a>) -> Verdict<'a> {
     let can_move = |goal: &str| facts.service.obstacle(goal).is_none() && facts.is_due(Job::Move, goal);
     match facts.beside() {
-        Some(goal) if goal != facts.writer && can_move(goal) => {
+        Some(goal) if goal != facts.primary && can_move(goal) => {
             run(facts, Job::Move, goal, Why::ApartFrom(goal))
         }
         _ => Pass,
@@ -126,13 +126,13 @@ pub(super) fn stay_beside<'a>(facts: &Facts<'a>) -> Verdict<'a> {
 
 /// Starts the primary, and gives it the permit if it has all data that Baton has seen.
 pub(super) fn restore_primary<'a>(facts: &Facts<'a>) -> Verdict<'a> {
-    let primary = facts.writer;
+    let primary = facts.primary;
     match facts.service.role(primary) {
         _ if !facts.answers(primary) => Pass,
         Some(Role::Primary) if facts.should_primary_stay() && !facts.holds_permit(primary) => {
             Verdict::act(Order::Open(primary.into()), Why::Closed)
         }
-        Some(Role::Stopped) if facts.has_had_its_chance() && facts.successor().is_some() => Pass,
+        Some(Role::Stopped) if facts.is_restart_budget_spent() && facts.successor().is_some() => Pass,
         Some(Role::Stopped) if facts.age_ms(primary) < RESTART_GRACE_MS => Wait(Why::Stopped),
         Some(Role::Stopped) => run(facts, Job::Start, primary, Why::Stopped),
         _ => Pass,
@@ -142,7 +142,7 @@ pub(super) fn restore_primary<'a>(facts: &Facts<'a>) -> Verdict<'a> {
 /// Carries out the choice while no move is under way.
 pub(super) fn begin_move<'a>(facts: &Facts<'a>) -> Verdict<'a> {
     match choose(facts).filter(|_| facts.moving().is_none()) {
-        Some(Choice::Promote(side)) if side == facts.writer && facts.service.is_whole(side) => {
+        Some(Choice::Promote(side)) if side == facts.primary && facts.service.has_all_data(side) => {
             run(facts, Job::Move, side, Why::Standby)
         }
         Some(Choice::Promote(side)) if facts.is_due(Job::Move, side) => move_to(side),
@@ -161,7 +161,7 @@ pub(super) fn commit_alone<'a>(facts: &Facts<'a>) -> Verdict<'a> {
 }
 
 fn synchronize<'a>(facts: &Facts<'_>, copies: BTreeSet<String>, why: Why<'a>) -> Verdict<'a> {
-    if facts.is_due(Job::Synchronize, facts.writer) {
+    if facts.is_due(Job::Synchronize, facts.primary) {
         Verdict::act(Order::Await(copies), why)
     } else {
         Wait(why)
@@ -170,8 +170,8 @@ fn synchronize<'a>(facts: &Facts<'_>, copies: BTreeSet<String>, why: Why<'a>) ->
 
 pub(super) fn route<'a>(facts: &Facts<'a>) -> Verdict<'a> {
     let is_needed = facts.is_sound() && !facts.is_routed();
-    if is_needed && facts.is_due(Job::Route, facts.writer) {
-        run(facts, Job::Route, facts.writer, Why::Unrouted)
+    if is_needed && facts.is_due(Job::Route, facts.primary) {
+        run(facts, Job::Route, facts.primary, Why::Unrouted)
     } else {
         Pass
     }
@@ -196,19 +196,19 @@ pub(super) fn commit_together<'a>(facts: &Facts<'a>) -> Verdict<'a> {
 }
 
 fn can_confirm(facts: &Facts<'_>, region: &str) -> bool {
-    let (service, side, writer) = (&facts.service, facts.side(region), facts.side(facts.writer));
+    let (service, side, primary) = (&facts.service, facts.side(region), facts.side(facts.primary));
     if !service.may_take_over(region) || facts.state.is_leaving(service, region) {
         return false;
     }
     if facts.awaited().is_some_and(|awaited| awaited.contains(region)) {
-        // The copy may have lost its connection only because the writer has died.
+        // The copy may have lost its connection only because the primary has died.
         let since_ms = if service.role(region).is_some() {
             side.since_ms
         } else {
             side.answered_ms.max(side.changed_ms)
         };
-        return service.follows(region) || writer.asked_ms < since_ms + AWAY_MS;
+        return service.follows(region) || primary.asked_ms < since_ms + AWAY_MS;
     }
     let has_caught_up = service.loss_ms(region).is_some_and(|ms| ms <= 2 * service.file.interval_ms);
-    service.follows(region) && side.asked_ms > writer.changed_ms && has_caught_up
+    service.follows(region) && side.asked_ms > primary.changed_ms && has_caught_up
 }

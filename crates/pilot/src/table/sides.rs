@@ -1,4 +1,4 @@
-//! The rows for each side other than the writer: they close it, stop it, or make it a copy.
+//! The rows for each side other than the primary: they close it, stop it, or make it a copy.
 
 use baton_engine::managed::{Order, Relation, Role, Task};
 use baton_engine::services::Obstacle;
@@ -10,7 +10,7 @@ use crate::facts::{Facts, MINUTE_MS};
 use crate::verdict::Verdict::{self, Pass, Wait};
 use crate::verdict::Why;
 
-/// A copy gets this time to connect to a writer that serves.
+/// A copy gets this time to connect to a primary that serves.
 const RECONNECT_MS: u64 = 8000;
 /// A copy may need this long for its recovery.
 const RECOVERY_MS: u64 = 10 * MINUTE_MS;
@@ -45,8 +45,8 @@ pub(super) fn prepare_fallback<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'
     }
     match cancel_obsolete(facts, region) {
         // Until the permit has ended, each new leader must assume a further renewal, and so a larger loss.
-        _ if facts.ports(facts.writer) == Ports::RunOut && facts.may_fail_over() => {
-            Verdict::act(Order::Close(facts.writer.into()), Why::Fallback)
+        _ if facts.ports(facts.primary) == Ports::RunOut && facts.may_fail_over() => {
+            Verdict::act(Order::Close(facts.primary.into()), Why::Fallback)
         }
         Some(verdict) => verdict,
         None if facts.is(region, Role::Stopped) => run(facts, Job::Start, region, Why::Fallback),
@@ -54,7 +54,7 @@ pub(super) fn prepare_fallback<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'
     }
 }
 
-/// It does not wait for a writer, because the copy may have to take over.
+/// It does not wait for a primary, because the copy may have to take over.
 pub(super) fn start_copy<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
     let (record, side) = (facts.service.record, facts.side(region));
     let was_copy = match side.relation {
@@ -69,11 +69,11 @@ pub(super) fn start_copy<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
         || facts.has_just_failed(Job::Start, region)
         || facts.streak(Job::Start, region).len() >= MAX_STARTS;
     // A start closes the copy with a new permit. Waiting could not end that one, if its holder is gone and never confirms it.
-    let is_witness = facts.holds_permit(facts.writer) && facts.service.is_witness(region);
+    let is_witness = facts.holds_permit(facts.primary) && facts.service.is_witness(region);
     if is_broken && facts.is_sound() {
         Pass
-    } else if is_witness && facts.ports(facts.writer) == Ports::RunOut {
-        Verdict::act(Order::Close(facts.writer.into()), Why::Witness)
+    } else if is_witness && facts.ports(facts.primary) == Ports::RunOut {
+        Verdict::act(Order::Close(facts.primary.into()), Why::Witness)
     } else if is_witness {
         Wait(Why::Witness)
     } else if facts.age_ms(region) < RESTART_GRACE_MS {
@@ -86,7 +86,7 @@ pub(super) fn start_copy<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
 pub(super) fn follow<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
     let service = &facts.service;
     // A run that hangs must not hide a side from the comparison with a primary that has lost data, or cannot start.
-    if !facts.is_sound() && !facts.has_lost_data() && !facts.has_just_failed(Job::Start, facts.writer) {
+    if !facts.is_sound() && !facts.has_lost_data() && !facts.has_just_failed(Job::Start, facts.primary) {
         return Pass;
     }
     if let Some(verdict) = cancel_obsolete(facts, region) {
@@ -111,7 +111,7 @@ fn cancel_obsolete<'a>(facts: &Facts<'a>, region: &str) -> Option<Verdict<'a>> {
     may_hang(facts, region, run.started.stamp.time_ms).then(|| cancel(&run.id))
 }
 
-/// These may hang: the start of a former writer or of a damaged copy, and a copy whose source has gone away.
+/// These may hang: the start of a former primary or of a damaged copy, and a copy whose source has gone away.
 fn is_obsolete(facts: &Facts<'_>, task: &Task) -> bool {
     let side = facts.side(&task.side);
     match task.job {
@@ -126,13 +126,13 @@ fn is_obsolete(facts: &Facts<'_>, task: &Task) -> bool {
 /// Whether a `follow` that began at this time stands still, or has lost its source since.
 fn may_hang(facts: &Facts<'_>, region: &str, began_ms: u64) -> bool {
     facts.side(region).is_stuck()
-        || began_ms < facts.side(facts.writer).restarted_ms
+        || began_ms < facts.side(facts.primary).restarted_ms
         || facts.service.needs_fallback(region)
 }
 
-/// Only time in which the writer was seen to serve counts. It may have died together with the copy's connection.
+/// Only time in which the primary was seen to serve counts. It may have died together with the copy's connection.
 fn has_had_time_to_connect(facts: &Facts<'_>, region: &str) -> bool {
-    let (side, writer) = (facts.side(region), facts.side(facts.writer));
+    let (side, primary) = (facts.side(region), facts.side(facts.primary));
     let may_connect =
         facts.service.record.has_lineage(region) && matches!(side.relation, Relation::Copy | Relation::Stale);
     let patience_ms = match facts.service.role(region) {
@@ -141,12 +141,12 @@ fn has_had_time_to_connect(facts: &Facts<'_>, region: &str) -> bool {
         Some(Role::Standby) if may_connect => RECONNECT_MS,
         Some(_) => 0,
     };
-    writer.asked_ms >= side.since_ms.max(writer.since_ms) + patience_ms
+    primary.asked_ms >= side.since_ms.max(primary.since_ms) + patience_ms
 }
 
 fn may_change(facts: &Facts<'_>, region: &str) -> bool {
     let (service, record) = (&facts.service, facts.service.record);
-    // Whatever keeps clients from the writer can keep the copy from it too, and that copy may have to take over.
+    // Whatever keeps clients from the primary can keep the copy from it too, and that copy may have to take over.
     let may_be_rescued =
         |obstacle| matches!(obstacle, Obstacle::Loss(Some(_))) && service.loss_after_rescue_ms().is_some();
     let is_successor = facts.fails_clients() && service.obstacle(region).is_none_or(may_be_rescued);
@@ -161,6 +161,6 @@ pub(super) fn open_copy<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
     let is_needed = facts.service.follows(region)
         && !facts.service.is_open(region)
         && !facts.is_busy(region, Job::Follow);
-    let is_settled = facts.holds_permit(facts.writer) && facts.moving().is_none();
+    let is_settled = facts.holds_permit(facts.primary) && facts.moving().is_none();
     if is_needed && is_settled { Verdict::act(Order::Open(region.into()), Why::Closed) } else { Pass }
 }

@@ -115,7 +115,7 @@ impl State {
         for service in self.services_on(name, region) {
             let own = service.name;
             let can_vacate = service.lease_of(region).is_none_or(|(lease, side)| lease.can_vacate(side));
-            if service.writer() == Some(region) {
+            if service.primary() == Some(region) {
                 return refuse(format!(
                     "{name} has the primary of {own}; move or delete that service first, and see `baton status {own}`"
                 ));

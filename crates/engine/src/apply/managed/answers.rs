@@ -24,7 +24,7 @@ impl State {
                 false => service.file.has_verbs_of_0_7(),
             },
         };
-        let was_promoting = service.record.is_promoting() && service.writer() == Some(region);
+        let was_promoting = service.record.is_promoting() && service.primary() == Some(region);
         self.services.change_managed(at, name, Some("its status"), |record| {
             record.note_status(region, answer.clone(), surroundings, asked, at.stamp, rules)
         });
@@ -90,11 +90,11 @@ impl State {
         Ok(Answer::Done)
     }
 
-    /// The run and its announced loss, if a side has become the writer only after the end of that run.
+    /// The run and its announced loss, if a side has become the primary only after the end of that run.
     fn late_promotion(&self, name: &str, region: &str) -> Option<(String, Option<u64>)> {
         let record = self.service(name)?.1.managed()?;
         let is_open = record.is_promoting() || record.tasks.values().any(|task| task.loss_ms.is_some());
-        if is_open || record.writer.as_deref() != Some(region) {
+        if is_open || record.primary.as_deref() != Some(region) {
             return None;
         }
         let last = record.ended.iter().rfind(|ended| ended.task.loss_ms.is_some())?;

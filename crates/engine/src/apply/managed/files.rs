@@ -167,11 +167,11 @@ impl State {
                 .and_then(|()| self.records().check_lease_change(name, Some(new)))
                 .and_then(|()| self.records().check_new_sides(new));
         };
-        if let Some(writer) =
-            service.writer().filter(|writer| !new.regions.iter().any(|region| region == writer))
+        if let Some(primary) =
+            service.primary().filter(|primary| !new.regions.iter().any(|region| region == primary))
         {
             return refuse(format!(
-                "the primary of `{name}` is in {writer}, so that side cannot be removed; move the service first"
+                "the primary of `{name}` is in {primary}, so that side cannot be removed; move the service first"
             ));
         }
         // The restart would go on with the next host, while this one may still be stopped.
@@ -196,7 +196,7 @@ impl State {
             ));
         }
         let address = |file: &Managed| {
-            let side = file.side(service.writer()?)?;
+            let side = file.side(service.primary()?)?;
             Some(["host", "port"].map(|key| side.values.get(key).cloned()))
         };
         if service.record.pause.is_none()

@@ -10,7 +10,7 @@ use baton_plan::service::ServiceDefault;
 
 use crate::apply::start::Start;
 use crate::log::{Answer, Mode, Moment, Rejection, Reply, Request, SYSTEM_OPERATOR, Stamp};
-use crate::managed::{Commits, EndedTask, Health, Order, Question, Relation, Report, Role, SideState, Task};
+use crate::managed::{Commits, EndedTask, Order, Question, Relation, Report, Role, SideState, Task};
 use crate::run::state::{Heading, Run};
 use crate::services::managed::ManagedService;
 use crate::state::State;
@@ -101,7 +101,7 @@ impl State {
             Order::Report(report) => self.report_health(at, name, report),
             Order::Close(region) => self.services.change_lease(at, (name, region), Lease::revoke),
             Order::Cancel(run) if let Some(task) = service.record.tasks.get(run) => {
-                let reason = if service.is_writer_back(task) {
+                let reason = if service.is_primary_back(task) {
                     "the old primary is back with all data"
                 } else if service.record.sides.get(&task.side).is_some_and(SideState::is_stuck) {
                     "it makes no progress"
@@ -134,7 +134,7 @@ impl State {
                 self.services.change_lease(at, (name, region), change);
             }
             Order::Run(job, region) if !is_stopped => {
-                // The fence of an earlier failover hides why Baton leaves the writer.
+                // The fence of an earlier failover hides why Baton leaves the primary.
                 let earlier = self.managed_move(name).filter(|(_, task)| task.is_automatic);
                 let was_down = earlier.map_or(service.quiet_since_ms().is_none(), |(_, task)| task.may_yield);
                 let may_yield = was_down && self.rules().yields_to_primary();
@@ -142,7 +142,8 @@ impl State {
                 self.start_task(at, &Request::new("", SYSTEM_OPERATOR), name, task, Mode::Ungraceful, salt)?;
             }
             Order::Await(copies) if !is_stopped => {
-                let task = self.new_task(at, name, Job::Synchronize, service.writer().unwrap_or_default())?;
+                let task =
+                    self.new_task(at, name, Job::Synchronize, service.primary().unwrap_or_default())?;
                 let task = Task { is_automatic: true, copies: copies.iter().cloned().collect(), ..task };
                 self.start_task(at, &Request::new("", SYSTEM_OPERATOR), name, task, Mode::Ungraceful, salt)?;
             }
@@ -170,14 +171,11 @@ impl State {
 
     fn report_health(&mut self, at: Moment, name: &str, report: &Report) {
         let is_failing_over = self.steered_move(name).is_some();
-        self.services.change_managed(at, name, None, |record| {
-            let down_since = record.down_since.filter(|_| is_failing_over && report.health == Health::Paused);
-            record.note_report(report, at.stamp);
-            record.down_since = record.down_since.or(down_since);
-        });
+        self.services
+            .change_managed(at, name, None, |record| record.note_report(report, is_failing_over, at.stamp));
         if let Some(Question { text, next }) = report.page.clone() {
             let overview =
-                match self.records().managed(name).and_then(|one| Some((one.file, one.lost_writer()?))) {
+                match self.records().managed(name).and_then(|one| Some((one.file, one.lost_primary()?))) {
                     Some((file, lost)) if file.is_automatic => {
                         format!("baton service move --from {lost} --dry-run")
                     }
@@ -203,7 +201,7 @@ impl State {
         let from = self
             .records()
             .managed(name)
-            .map_or(from, |service| service.record.writer.clone())
+            .map_or(from, |service| service.record.primary.clone())
             .ok_or_else(unknown)?;
         Ok(Task::new(job, &from, side, at.stamp.time_ms))
     }
@@ -251,12 +249,12 @@ impl State {
     }
 }
 
-/// With data, the first writer must be a primary, and hold the permit if there is one.
+/// With data, the first primary must report that role, and hold the permit if there is one.
 fn may_adopt(service: &ManagedService<'_>, region: &str) -> bool {
     let holds = service
         .lease_of(region)
         .is_none_or(|(lease, side)| lease.permit().is_none_or(|permit| permit.holder == side));
-    service.writer().is_none()
+    service.primary().is_none()
         && service.file.side(region).is_some()
         && (!service.file.has_data() || holds && service.role(region) == Some(Role::Primary))
 }
@@ -264,9 +262,9 @@ fn may_adopt(service: &ManagedService<'_>, region: &str) -> bool {
 /// How the lease opens a side, if that is safe.
 fn opening(service: &ManagedService<'_>, region: &str) -> Option<fn(&mut Lease, baton_lease::Side, u64)> {
     let is_copy =
-        service.writer() != Some(region) && service.record.sides.get(region)?.relation == Relation::Copy;
+        service.primary() != Some(region) && service.record.sides.get(region)?.relation == Relation::Copy;
     match service.role(region)? {
-        Role::Primary if service.is_whole(region) => Some(Lease::claim),
+        Role::Primary if service.has_all_data(region) => Some(Lease::claim),
         Role::Standby if is_copy => Some(Lease::note_following),
         _ => None,
     }

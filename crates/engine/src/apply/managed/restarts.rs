@@ -121,7 +121,7 @@ impl State {
         let request = Request::new("", &restart.operator);
         let task = |job: Job, side: &str| Task {
             is_for_restart: true,
-            ..Task::new(job, service.writer().unwrap_or(side), side, at.stamp.time_ms)
+            ..Task::new(job, service.primary().unwrap_or(side), side, at.stamp.time_ms)
         };
         match (step, &restart.turn) {
             (RestartStep::Choose(side), None) if !restart.is_done(side) => {

@@ -22,10 +22,10 @@ impl State {
         let (service, now_ms) = (self.require_managed(name)?, at.stamp.time_ms);
         let rules = self.rules();
         match wish {
-            Wish::Resume if let Some(writer) = service.replaced_writer() => {
-                let next = Next::DeclareActive(name, writer);
+            Wish::Resume if let Some(primary) = service.replaced_primary() => {
+                let next = Next::DeclareActive(name, primary);
                 return Err(Rejection::Refused(format!(
-                    "{writer} has another database than before the pause; if that one counts, as after an upgrade, run `{next}` first. `baton status {name}` has the other way"
+                    "{primary} has another database than before the pause; if that one counts, as after an upgrade, run `{next}` first. `baton status {name}` has the other way"
                 )));
             }
             Wish::Pause | Wish::Resume => {
@@ -40,7 +40,7 @@ impl State {
                 let is_copy =
                     service.record.sides.get(region).is_some_and(|side| side.relation == Relation::Copy);
                 if !service.file.has_data()
-                    || service.writer().is_none_or(|writer| writer == region)
+                    || service.primary().is_none_or(|primary| primary == region)
                     || is_copy && service.follows(region)
                 {
                     return Err(Rejection::Refused(format!(
@@ -121,13 +121,13 @@ impl State {
     ) -> Result<ServiceMove, String> {
         let name = service.name;
         let from = service
-            .writer()
+            .primary()
             .ok_or_else(|| format!("its primary is not known; see `baton service show {name}`"))?;
         let is_served =
             service.lease_of(from).is_none_or(|(lease, side)| lease.health(side) == Ports::Serving);
         let serves = is_served
             && service.role(from) == Some(Role::Primary)
-            && (!service.file.has_data() || service.is_whole(from));
+            && (!service.file.has_data() || service.has_all_data(from));
         let one = ServiceMove { service: name.to_owned(), to: Some(to.to_owned()), ..ServiceMove::default() };
         if from == to && serves {
             return Ok(ServiceMove { result: MoveResult::InPlace, ..one });
@@ -174,7 +174,7 @@ impl State {
             return Err(Rejection::Refused(format!(
                 "Baton sets the traffic of {name} itself; run `baton service move {name} {flag} {region}`"
             )));
-        } else if is_active && service.writer().is_some_and(|writer| writer != region) {
+        } else if is_active && service.primary().is_some_and(|primary| primary != region) {
             return Err(Rejection::Refused(format!(
                 "Baton manages {name}, and its primary is another side; move it with `baton service move {name} --to {region}`"
             )));
@@ -183,7 +183,7 @@ impl State {
                 "the host of {name} in {region} answers, so Baton needs no word for it; to stop its server, run `baton service pause {name}` first"
             )));
         }
-        let (is_first, is_replaced) = (service.writer().is_none(), service.replaced_writer().is_some());
+        let (is_first, is_replaced) = (service.primary().is_none(), service.replaced_primary().is_some());
         self.services.change_lease(at, (name, region), Lease::replace_keeper);
         if !is_active {
             self.services.change_lease(at, (name, region), Lease::declare_off);

@@ -48,7 +48,7 @@ impl State {
     fn note_outage_of(&mut self, at: Moment, name: &str) {
         let Some((service, record)) = self.service(name) else { return };
         let (lost, is_over) = if let Some(managed) = self.records().managed(name) {
-            (managed.lost_writer().map(str::to_owned), managed.record.health.serves())
+            (managed.lost_primary().map(str::to_owned), managed.record.health.serves())
         } else {
             let outage = record.find_outage(&self.regions(), service, at.stamp.time_ms);
             let has_no_side = outage.is_some_and(|outage| outage.kind == OutageKind::NoSide);

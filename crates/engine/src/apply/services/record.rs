@@ -185,7 +185,7 @@ impl State {
                 self.services.set_relapse((name, region), !is_active);
             }
             if self.records().is_second_writer((name, region), is_active) {
-                self.services.close_writer(at, (name, region));
+                self.services.close_primary(at, (name, region));
             }
             self.services.set_check_failure((name, region), None);
         }

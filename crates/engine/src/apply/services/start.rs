@@ -43,7 +43,8 @@ impl State {
                         service.likely_successor(|region| lost.is_some_and(|site| is_in_site(site, region)));
                     // Without such a side, a check must still be able to say why the move would fail.
                     let mut others = service.file.sides.iter().map(|side| side.region.as_str());
-                    left.or_else(|| others.find(|region| service.writer() != Some(region))).map(str::to_owned)
+                    left.or_else(|| others.find(|region| service.primary() != Some(region)))
+                        .map(str::to_owned)
                 }
                 None => lost.and_then(|_| self.choose_successor(plan, name, lost)),
             };

@@ -110,7 +110,7 @@ impl Judge<'_> {
                 refuse(format!("{from} has no agent {agent} that takes steps"))
             });
         }
-        require(service.writer() == Some(from), || {
+        require(service.primary() == Some(from), || {
             refuse(format!("{from} is no longer known to be the primary"))
         })?;
         let is_goal = service
@@ -161,15 +161,15 @@ impl Judge<'_> {
             return skip("the restart has ended");
         }
         self.require_idle(side)?;
-        let Some(writer) = service.writer() else {
+        let Some(primary) = service.primary() else {
             let is_out = service.record.sides[side].share.is_in() == Some(false);
             return require(is_out, || refuse(format!("{side} takes traffic")));
         };
         require(!service.relies_on(side), || refuse(format!("{side} is needed as the primary")))?;
-        require(service.role(writer) == Some(Role::Primary), || {
+        require(service.role(primary) == Some(Role::Primary), || {
             self.wait(
-                if service.role(writer).is_none() { PATIENCE_MS } else { 0 },
-                format!("{writer} is not known to serve"),
+                if service.role(primary).is_none() { PATIENCE_MS } else { 0 },
+                format!("{primary} is not known to serve"),
             )
         })?;
         require(verb == Verb::Stop || self.role(side)? == Role::Stopped, || {
@@ -276,7 +276,7 @@ impl Judge<'_> {
         self.await_lease(region, close, Lease::ending)
     }
 
-    /// Only a writer with all of its data starts with open ports.
+    /// Only a primary with all of its data starts with open ports.
     fn start(&self) -> Result<(), Verdict> {
         let (service, side) = (&self.service, &self.task.side);
         self.require_idle(side)?;
@@ -284,7 +284,7 @@ impl Judge<'_> {
         let is_first = lease.keeper(own).is_some_and(|keeper| !keeper.has_permit());
         match lease.permit() {
             None if is_first && *side == self.task.from => Ok(()),
-            Some(permit) if permit.grants(own) && service.is_whole(side) => Ok(()),
+            Some(permit) if permit.grants(own) && service.has_all_data(side) => Ok(()),
             _ => self.close(side),
         }
     }
@@ -388,7 +388,7 @@ impl Judge<'_> {
         let (service, Task { from, side, .. }) = (&self.service, self.task);
         require(side != from, || refuse(format!("{side} is the primary")))?;
         self.role(side)?;
-        let has_source = service.role(from) == Some(Role::Primary) && service.is_whole(from);
+        let has_source = service.role(from) == Some(Role::Primary) && service.has_all_data(from);
         require(has_source, || {
             self.wait(PATIENCE_MS, format!("{from} is not known to be a primary with all data"))
         })?;
@@ -402,10 +402,10 @@ impl Judge<'_> {
         let (service, Task { from, side, .. }) = (&self.service, self.task);
         let has_data = service.file.has_data();
         match service.role(side) {
-            _ if service.writer() != Some(if has_data { side } else { from }) => {
+            _ if service.primary() != Some(if has_data { side } else { from }) => {
                 refuse(format!("{side} has not become the primary"))
             }
-            Some(Role::Primary) if !has_data || service.is_whole(side) => {
+            Some(Role::Primary) if !has_data || service.has_all_data(side) => {
                 Verdict::Done(format!("{side} serves").into())
             }
             _ if !service.has_agent(side) => self.object(side, Obstacle::NoAgent),

@@ -1,4 +1,4 @@
-//! Which side can replace a new writer that is lost before it has a copy.
+//! Which side can replace a new primary that is lost before it has a copy.
 
 use std::collections::BTreeMap;
 
@@ -9,18 +9,18 @@ use crate::log::Stamp;
 use crate::managed::{Fallback, Role, Task};
 
 impl ManagedService<'_> {
-    /// The fallbacks of a promotion that begins now. The last position of the old writer may be unknown, so it must show that of its successor.
+    /// The fallbacks of a promotion that begins now. The last position of the old primary may be unknown, so it must show that of its successor.
     pub(crate) fn fallbacks(&self, task: &Task) -> BTreeMap<String, Fallback> {
         // A person may have chosen a side whose data no other one has.
         if !self.rules.has_fallbacks() || task.acceptance.is_some() {
             return BTreeMap::new();
         }
         let fallbacks = self.record.sides.iter().filter_map(|(region, side)| {
-            let is_writer = *region == task.from;
-            if side.fork.is_some() || is_writer && self.record.history.cut.is_some() {
+            let is_primary = *region == task.from;
+            if side.fork.is_some() || is_primary && self.record.history.cut.is_some() {
                 return None;
             }
-            let measured = if is_writer { &task.side } else { region };
+            let measured = if is_primary { &task.side } else { region };
             let status = self.record.sides.get(measured)?.status.as_ref()?;
             let fallback = Fallback {
                 lineage: status.lineage.clone()?,
@@ -44,11 +44,11 @@ impl ManagedService<'_> {
 
     /// What a side that is no copy yet would lose, if it has kept its data and that is within the objective.
     pub fn fallback_loss_ms(&self, region: &str) -> Option<u64> {
-        let writer = self.writer().filter(|writer| *writer != region)?;
-        let closed = self.record.sides.get(writer)?.closed;
+        let primary = self.primary().filter(|primary| *primary != region)?;
+        let closed = self.record.sides.get(primary)?.closed;
         let loss_ms = self.record.fallback_loss_ms(region, closed.unwrap_or(self.now))?;
         // It may start as a primary, so its keeper must cover it.
-        (Some(loss_ms) <= self.file.rpo_ms && !self.has_gap(region) && !self.has_gap(writer))
+        (Some(loss_ms) <= self.file.rpo_ms && !self.has_gap(region) && !self.has_gap(primary))
             .then_some(loss_ms)
     }
 
@@ -60,18 +60,18 @@ impl ManagedService<'_> {
             && self.record.has_kept_data(primary)
     }
 
-    /// Whether this fallback should take over. No rescue can help it, so the writer must be lost, unable to start, or without its data.
+    /// Whether this fallback should take over. No rescue can help it, so the primary must be lost, unable to start, or without its data.
     pub fn needs_fallback(&self, region: &str) -> bool {
-        let Some(writer) = self.fallback_loss_ms(region).and(self.writer()) else { return false };
-        // A closed writer is opened only after an answer of its agent.
-        let can_return = self.has_keeper(writer) && self.asked_agent(writer).is_some();
-        let is_lost = self.record.sides[writer].closed.is_some() && !can_return;
-        let last = self.record.ended.iter().rfind(|ended| ended.task.side == writer);
+        let Some(primary) = self.fallback_loss_ms(region).and(self.primary()) else { return false };
+        // A closed primary is opened only after an answer of its agent.
+        let can_return = self.has_keeper(primary) && self.asked_agent(primary).is_some();
+        let is_lost = self.record.sides[primary].closed.is_some() && !can_return;
+        let last = self.record.ended.iter().rfind(|ended| ended.task.side == primary);
         let runs =
-            self.last_status(writer).is_some_and(|last| matches!(last.role, Role::Primary | Role::Standby));
+            self.last_status(primary).is_some_and(|last| matches!(last.role, Role::Primary | Role::Standby));
         let is_broken =
             !runs && last.is_some_and(|last| last.task.job == Job::Start && last.failure.is_some());
-        let has_lost_data = runs && !self.record.sides[writer].is_whole && !self.record.is_promoting();
+        let has_lost_data = runs && !self.record.sides[primary].has_all_data && !self.record.is_promoting();
         self.may_take_over(region) && (is_lost || is_broken || has_lost_data)
     }
 }

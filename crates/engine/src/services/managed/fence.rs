@@ -44,19 +44,19 @@ impl<'a> ManagedService<'a> {
         self.has_agent(region) && !self.has_keeper(region)
     }
 
-    /// Whether a side is an open copy whose keeper could end the writer's permit by waiting.
+    /// Whether a side is an open copy whose keeper could end the primary's permit by waiting.
     pub fn is_witness(&self, region: &str) -> bool {
         let is_fallback = self.rules.has_fallbacks() && !self.is_open(region);
         !is_fallback && self.lease_of(region).is_some_and(|(lease, side)| lease.witnesses().contains(side))
     }
 
-    /// A side that must be closed before this one serves, and cannot be: the writer, or the goal of an earlier move.
+    /// A side that must be closed before this one serves, and cannot be: the primary, or the goal of an earlier move.
     pub fn unfenced(&self, region: &str) -> Option<&'a str> {
         let holder = self.lease.and_then(|lease| {
             let holder = lease.permit()?.holder;
             matches!(lease.ending(holder), Progress::Blocked(_)).then(|| lease.regions()[holder].as_str())
         });
-        self.writer().into_iter().chain(holder).find(|other| *other != region && !self.can_fence(other))
+        self.primary().into_iter().chain(holder).find(|other| *other != region && !self.can_fence(other))
     }
 
     /// Whether clients can reach a side past its keeper.

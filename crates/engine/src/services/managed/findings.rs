@@ -22,16 +22,16 @@ impl<'a> ManagedService<'a> {
         self.findings(region).any(|finding| finding.kind == FindingKind::Unfit)
     }
 
-    /// Why a copy lacks data of a writer, whatever its position is.
-    pub(super) fn incompleteness(&self, writer: &str, copy: &str) -> Option<&'a Finding> {
-        self.findings(writer)
+    /// Why a copy lacks data of a primary, whatever its position is.
+    pub(super) fn incompleteness(&self, primary: &str, copy: &str) -> Option<&'a Finding> {
+        self.findings(primary)
             .chain(self.findings(copy))
             .find(|finding| finding.kind == FindingKind::Incomplete)
     }
 
-    /// A finding about this side that refuses a planned move to it, or from it if it is the writer.
+    /// A finding about this side that refuses a planned move to it, or from it if it is the primary.
     pub fn objection(&self, region: &str) -> Option<&'a Finding> {
-        self.findings(region).find(|finding| finding.kind.refuses_move(self.writer() != Some(region)))
+        self.findings(region).find(|finding| finding.kind.refuses_move(self.primary() != Some(region)))
     }
 
     /// What a move loses apart from the newest writes, whether the file accepts that or not.

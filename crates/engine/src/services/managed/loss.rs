@@ -9,28 +9,28 @@ use super::{ManagedService, Obstacle};
 use crate::managed::{Rescuable, Role, Task, UNFLUSHED_MS, between};
 
 impl<'a> ManagedService<'a> {
-    /// The time of writes that a move to this side would lose at most, if the writer were fenced now.
+    /// The time of writes that a move to this side would lose at most, if the primary were fenced now.
     pub fn loss_ms(&self, region: &str) -> Option<u64> {
         self.loss_without_ms(region, |_| false)
     }
 
     /// The same if the sides in some regions could not be asked after the fence.
     pub(crate) fn loss_without_ms(&self, region: &str, is_lost: impl Fn(&str) -> bool) -> Option<u64> {
-        let writer = self.writer()?;
-        if writer != region && self.incompleteness(writer, region).is_some() {
+        let primary = self.primary()?;
+        if primary != region && self.incompleteness(primary, region).is_some() {
             return None;
         }
         if self.needs_fallback(region) {
             return self.fallback_loss_ms(region).filter(|_| self.record.has_kept_data(region));
         }
-        if writer != region && self.has_all_commits(region, is_lost) {
+        if primary != region && self.has_all_commits(region, is_lost) {
             return Some(0);
         }
-        let closed = self.record.sides.get(writer)?.closed.filter(|_| !self.has_gap(writer));
-        if writer == region && self.has_undone_promotion(writer) {
-            return self.record.fallback_loss_ms(writer, closed.unwrap_or(self.now));
+        let closed = self.record.sides.get(primary)?.closed.filter(|_| !self.has_gap(primary));
+        if primary == region && self.has_undone_promotion(primary) {
+            return self.record.fallback_loss_ms(primary, closed.unwrap_or(self.now));
         }
-        // The former writer may have taken writes while this one was an idle copy.
+        // The former primary may have taken writes while this one was an idle copy.
         if self.record.is_promoting() && self.rules.keeps_whole_losses() {
             return self.record.loss_ms(region, closed.unwrap_or(self.now));
         }
@@ -38,13 +38,13 @@ impl<'a> ManagedService<'a> {
             .record
             .history
             .last_seen()
-            .filter(|_| self.role(writer) == Some(Role::Stopped) && self.is_whole(writer));
+            .filter(|_| self.role(primary) == Some(Role::Stopped) && self.has_all_data(primary));
         // An answer from after the fence stays true, even if its side is lost later.
-        let own = self.record.sides.get(writer)?;
+        let own = self.record.sides.get(primary)?;
         let is_final = self.rules.has_succession()
             && own.failure.is_none()
             && closed.is_some_and(|closed| own.asked_ms > closed.time_ms);
-        let idle = own.idle.filter(|_| is_final || self.role(writer).is_some());
+        let idle = own.idle.filter(|_| is_final || self.role(primary).is_some());
         let ends = [closed.or(stopped).unwrap_or(self.now)].into_iter().chain(idle);
         ends.filter_map(|end| self.record.loss_ms(region, end)).min()
     }
@@ -60,11 +60,11 @@ impl<'a> ManagedService<'a> {
         status.map_or(Rescuable::All, |status| status.restored_writes(self.rules))
     }
 
-    /// The loss that a promotion announces. A writer that has restarted may lack writes that no `status` has shown.
+    /// The loss that a promotion announces. A primary that has restarted may lack writes that no `status` has shown.
     pub fn promotion_loss_ms(&self, region: &str) -> Option<u64> {
         let unseen_ms = match self.restored_writes(region) {
             Rescuable::All => 0,
-            Rescuable::None if self.writer() == Some(region) => {
+            Rescuable::None if self.primary() == Some(region) => {
                 let end = self.record.down_since.unwrap_or(self.now);
                 self.record.served.map_or(0, |served| between(served, end)).max(self.unflushed_ms())
             }
@@ -75,7 +75,7 @@ impl<'a> ManagedService<'a> {
 
     /// Whether a copy could take over within the objective if the open promotion of another one had no effect.
     pub fn could_step_in(&self, region: &str) -> bool {
-        let Some(former) = self.record.former_writer().filter(|former| *former != region) else {
+        let Some(former) = self.record.former_primary().filter(|former| *former != region) else {
             return false;
         };
         let closed = self.record.sides.get(former).and_then(|side| side.closed);
@@ -91,7 +91,7 @@ impl<'a> ManagedService<'a> {
         history.awaited().is_some_and(|awaited| awaited.contains(region))
             && self.record.intact_position(region) >= history.confirmed_by([region].into_iter())
             && !self.lacks_acknowledged_write()
-            && self.writer().is_some_and(|writer| self.incompleteness(writer, region).is_none())
+            && self.primary().is_some_and(|primary| self.incompleteness(primary, region).is_none())
     }
 
     /// All awaited copies have been asked at this time or later.
@@ -100,7 +100,7 @@ impl<'a> ManagedService<'a> {
         awaited.filter_map(|region| Some(self.record.sides.get(region)?.asked_ms)).min().unwrap_or(0)
     }
 
-    /// Whether the writer has acknowledged a write, and all awaited copies have been found without it since.
+    /// Whether the primary has acknowledged a write, and all awaited copies have been found without it since.
     fn lacks_acknowledged_write(&self) -> bool {
         self.record.history.overdue_since_ms().is_some_and(|due_ms| self.awaited_asked_ms() > due_ms)
     }
@@ -121,7 +121,7 @@ impl<'a> ManagedService<'a> {
     pub(super) fn has_all_commits(&self, region: &str, is_lost: impl Fn(&str) -> bool) -> bool {
         let Some(awaited) = self.record.history.awaited() else { return false };
         let awaited = awaited.iter().map(String::as_str);
-        let closed = self.writer().and_then(|writer| self.record.sides.get(writer)?.closed);
+        let closed = self.primary().and_then(|primary| self.record.sides.get(primary)?.closed);
         // An answer from after the fence stays true, even if its side is lost later.
         let is_final = |other: &str| {
             let side = self.record.sides.get(other).filter(|side| side.failure.is_none());
@@ -141,13 +141,13 @@ impl<'a> ManagedService<'a> {
             }
     }
 
-    /// Whether the writer that a failover leaves runs again with all data, and could be opened.
-    pub fn is_writer_back(&self, Task { job, from, side, may_yield, began_ms, .. }: &Task) -> bool {
+    /// Whether the primary that a failover leaves runs again with all data, and could be opened.
+    pub fn is_primary_back(&self, Task { job, from, side, may_yield, began_ms, .. }: &Task) -> bool {
         let is_failover = *may_yield && *job == Job::Move && from != side;
         let is_running = matches!(self.role(from), Some(Role::Primary | Role::Standby));
         let is_usable = self.has_agent(from) && self.has_keeper(from) && self.can_open(from);
         let has_answered = self.record.sides.get(from).is_some_and(|own| own.asked_ms > *began_ms);
-        is_failover && is_running && is_usable && has_answered && self.is_whole(from)
+        is_failover && is_running && is_usable && has_answered && self.has_all_data(from)
     }
 
     /// The better successor has the lower rank: it is not unfit, loses less, has more data, or comes earlier in the file.
@@ -169,7 +169,7 @@ impl<'a> ManagedService<'a> {
     /// The side that would probably take over if these regions were lost. Positions change all the time, so they do not count.
     pub fn likely_successor(&self, is_lost: impl Fn(&str) -> bool) -> Option<&'a str> {
         let sides = self.file.sides.iter().filter(|side| side.may_take_over).map(|side| side.region.as_str());
-        let left = sides.filter(|region| self.writer() != Some(region) && !is_lost(region));
+        let left = sides.filter(|region| self.primary() != Some(region) && !is_lost(region));
         left.min_by_key(|region| {
             (
                 self.obstacle(region).is_some(),

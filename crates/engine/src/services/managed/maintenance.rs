@@ -70,9 +70,9 @@ impl ManagedService<'_> {
         self.agent(region).is_some_and(|agent| self.is_held(agent))
     }
 
-    /// Whether a side is the writer, or a run is about to make it that.
+    /// Whether a side is the primary, or a run is about to make it that.
     pub fn relies_on(&self, region: &str) -> bool {
         let mut tasks = self.record.tasks.values();
-        self.writer() == Some(region) || tasks.any(|task| task.job == Job::Move && task.side == region)
+        self.primary() == Some(region) || tasks.any(|task| task.job == Job::Move && task.side == region)
     }
 }

@@ -1,9 +1,9 @@
-//! Why a side cannot become the writer, and what a person can do about that.
+//! Why a side cannot become the primary, and what a person can do about that.
 
 use super::ManagedService;
 use crate::managed::{Acceptance, Next, Role};
 
-/// Why a side cannot become the writer now.
+/// Why a side cannot become the primary now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Obstacle {
     /// Its agent is away.
@@ -18,19 +18,19 @@ pub enum Obstacle {
     NotRunning,
     /// It would lose more than the objective. `None` if the loss is unknown.
     Loss(Option<u64>),
-    /// Nothing can show that the writer has stopped answering clients.
+    /// Nothing can show that the primary has stopped answering clients.
     NoFence,
     /// It has `failover: never`.
     Never,
 }
 
 impl<'a> ManagedService<'a> {
-    /// Whether a side may be the writer.
+    /// Whether a side may be the primary.
     pub fn may_take_over(&self, region: &str) -> bool {
-        self.writer() == Some(region) || self.file.side(region).is_some_and(|side| side.may_take_over)
+        self.primary() == Some(region) || self.file.side(region).is_some_and(|side| side.may_take_over)
     }
 
-    /// Why a side cannot become the writer now without a person.
+    /// Why a side cannot become the primary now without a person.
     pub fn obstacle(&self, region: &str) -> Option<Obstacle> {
         self.obstacle_despite(region, None)
     }
@@ -76,7 +76,7 @@ impl<'a> ManagedService<'a> {
                 format!("{region} is {}", self.role(region).map_or("not running", Role::word))
             }
             (Obstacle::Loss(None), _)
-                if let Some(finding) = self.incompleteness(self.writer().unwrap_or(region), region) =>
+                if let Some(finding) = self.incompleteness(self.primary().unwrap_or(region), region) =>
             {
                 format!(
                     "it is unknown how much {region} would lose, because its last examination had the finding `{}`",
@@ -94,7 +94,7 @@ impl<'a> ManagedService<'a> {
             (Obstacle::NoFence, _) => {
                 format!(
                     "Baton cannot make sure that {} takes no writes",
-                    self.unfenced(region).or(self.writer()).unwrap_or_default()
+                    self.unfenced(region).or(self.primary()).unwrap_or_default()
                 )
             }
             (Obstacle::Never, _) => format!("{region} has `failover: never`"),

@@ -24,7 +24,7 @@ impl Services {
         self.maintained = Some(name.to_owned());
     }
 
-    /// Changes the record of a managed service. The sides that other features read follow its writer, or its shares.
+    /// Changes the record of a managed service. The sides that other features read follow its primary, or its shares.
     pub(crate) fn change_managed(
         &mut self,
         at: Moment,
@@ -39,7 +39,7 @@ impl Services {
         record.generation += u64::from(digest(managed) != before);
         let activity = |region: &String| {
             let is_in = managed.sides.get(region).and_then(|side| side.share.is_in());
-            let is_active = is_in.or(managed.writer.as_ref().map(|writer| writer == region));
+            let is_active = is_in.or(managed.primary.as_ref().map(|primary| primary == region));
             is_active.map_or(Activity::Unknown(Doubt::Restored { was_active: None }), Activity::of)
         };
         for (region, activity) in
@@ -63,7 +63,7 @@ impl Services {
         let only = standing
             .next()
             .filter(|(_, side)| !is_new && side.activity == Activity::Active && standing.next().is_none());
-        let writer = only
+        let primary = only
             .filter(|_| record.managed.is_none() && Topology::of(service) != Some(Topology::ActiveActive))
             .map(|(region, _)| region.clone());
         (record.outage, record.managed) = (None, record.managed.take().or(Some(Box::default())));
@@ -77,8 +77,8 @@ impl Services {
                 managed.add_to_restart(file);
             }
             managed.register(file, at.stamp.time_ms, rules);
-            if let Some(writer) = &writer {
-                managed.set_writer(writer);
+            if let Some(primary) = &primary {
+                managed.set_primary(primary);
             }
             managed
                 .sides
@@ -99,10 +99,10 @@ fn digest(record: &ManagedState) -> impl PartialEq + use<> {
             .map(|status| (status.role, status.follows, status.commits, status.awaits.clone()));
         let findings = Vec::from_iter(side.examination.findings.iter().map(Finding::subject));
         let share = (side.share.percent, side.share.drained_by.is_some(), side.share.is_sick);
-        (answer, side.is_current(), side.relation, side.is_whole, side.may_discard, share, findings)
+        (answer, side.is_current(), side.relation, side.has_all_data, side.may_discard, share, findings)
     });
     (
-        record.writer.clone(),
+        record.primary.clone(),
         record.pause.is_some(),
         record.restart.clone(),
         Vec::from_iter(record.tasks.iter().map(|(run, task)| (run.clone(), task.clearance))),

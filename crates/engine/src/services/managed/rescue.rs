@@ -7,11 +7,11 @@ use crate::managed::{EndedTask, Relation, Rescuable, Role, Task, Transfer, descr
 
 /// The lease of an agent outlasts its host. Without its keeper, only an answer this recent shows that the host lives.
 const ALIVE_MS: u64 = 2500;
-/// The pause before a transfer is repeated, while no promotion waits for it. The log of a writer that runs may have grown.
+/// The pause before a transfer is repeated, while no promotion waits for it. The log of a primary that runs may have grown.
 const RETRY_MS: u64 = 2000;
 
 impl ManagedService<'_> {
-    /// What a failover loses at most if the host of the writer lives. `None` if Baton would rescue nothing.
+    /// What a failover loses at most if the host of the primary lives. `None` if Baton would rescue nothing.
     pub fn loss_after_rescue_ms(&self) -> Option<u64> {
         self.file.rescue.as_ref().filter(|_| self.file.is_automatic)?;
         match self.record.history.rescuable {
@@ -23,7 +23,7 @@ impl ManagedService<'_> {
 
     /// The transfer to a replica, if that is possible and can help. The primary has the most log, and after it the furthest replica.
     fn possible_transfer(&self, replica: &str) -> Option<Transfer> {
-        let (record, history, primary) = (self.record, &self.record.history, self.writer()?);
+        let (record, history, primary) = (self.record, &self.record.history, self.primary()?);
         self.loss_after_rescue_ms()?;
         let is_replica = |region: &str| {
             record.sides.get(region).is_some_and(|side| side.relation == Relation::Copy)
@@ -100,15 +100,15 @@ impl ManagedService<'_> {
         (is_old || !self.is_redundant(&next)).then_some(next)
     }
 
-    /// Whether a move has fenced the writer, and may rescue its log. A person may move to get rid of a write.
+    /// Whether a move has fenced the primary, and may rescue its log. A person may move to get rid of a write.
     pub fn is_rescuing(&self, Task { job, from, side, is_automatic, .. }: &Task) -> bool {
-        let is_failover = *job == Job::Move && *is_automatic && from != side && self.writer() == Some(from);
+        let is_failover = *job == Job::Move && *is_automatic && from != side && self.primary() == Some(from);
         is_failover
             && self.record.sides.get(from).is_some_and(|own| own.closed.is_some())
             && self.possible_transfer(side).is_some()
     }
 
-    /// Whether the log of the writer may still grow, and this move has not tried to stop its server.
+    /// Whether the log of the primary may still grow, and this move has not tried to stop its server.
     pub fn needs_stop(&self, failover: &Task) -> bool {
         let is_source = self.has_log(&failover.from) && self.is_rescuing(failover);
         let source = self.record.sides.get(&failover.from);
@@ -129,7 +129,7 @@ impl ManagedService<'_> {
         self.is_rescuing(failover) && (has_work || awaits_answer || self.needs_stop(failover))
     }
 
-    /// Why a move promotes its side without some writes that the host of the writer may have.
+    /// Why a move promotes its side without some writes that the host of the primary may have.
     pub(crate) fn rescue_shortfall(&self, failover: &Task) -> Option<String> {
         let lateness = || {
             self.awaits_rescue(failover)

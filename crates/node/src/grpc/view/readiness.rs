@@ -58,7 +58,7 @@ pub(crate) fn other_losses(
 ) -> Vec<ServiceLoss> {
     let now = state.stamp_at(wall_ms());
     let Some((service, writer)) =
-        state.managed(name, now).and_then(|service| service.writer().map(|writer| (service, writer)))
+        state.managed(name, now).and_then(|service| service.primary().map(|writer| (service, writer)))
     else {
         return Vec::new();
     };
@@ -91,7 +91,7 @@ impl ServiceLoss {
     ) -> api::PlanReadiness {
         let ServiceLoss { service, region, recovery, risks } = self;
         if let Some(risks) = risks {
-            let writer = state.managed(service, state.stamp).and_then(|service| service.writer());
+            let writer = state.managed(service, state.stamp).and_then(|service| service.primary());
             return api::PlanReadiness {
                 if_lost: region.clone().unwrap_or_default(),
                 ready: Some(risks.is_empty()),

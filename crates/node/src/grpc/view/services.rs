@@ -125,7 +125,7 @@ fn side(service: &ManagedService<'_>, side: &ManagedSide) -> api::ManagedSideVie
         host: side.values.get("host").cloned().unwrap_or_default(),
         port: side.values.get("port").and_then(|port| port.parse().ok()),
         role: service.role(region).map_or("unknown", Role::word).to_owned(),
-        primary: service.writer() == Some(region),
+        primary: service.primary() == Some(region),
         position: status.and_then(|status| status.position),
         lineage: status.and_then(|status| status.lineage.clone()).unwrap_or_default(),
         follows: service.follows(region),
@@ -133,7 +133,7 @@ fn side(service: &ManagedService<'_>, side: &ManagedSide) -> api::ManagedSideVie
             .file
             .has_data()
             .then(|| keeper.map_or(service.is_open(region), |keeper| keeper.is_open)),
-        loss_ms: match service.writer() == Some(region) {
+        loss_ms: match service.primary() == Some(region) {
             // A primary that has restarted with older data can be promoted in place.
             true => service
                 .promotion_loss_ms(region)
@@ -145,7 +145,7 @@ fn side(service: &ManagedService<'_>, side: &ManagedSide) -> api::ManagedSideVie
         drained_by: share.and_then(|share| share.drained_by.clone()).unwrap_or_default(),
         obstacle: service
             .obstacle(region)
-            .filter(|_| service.writer().is_some_and(|writer| writer != region))
+            .filter(|_| service.primary().is_some_and(|writer| writer != region))
             .map(|obstacle| service.describe(region, obstacle))
             .unwrap_or_default(),
         may_take_over: side.may_take_over,

@@ -21,17 +21,17 @@ impl Judge<'_> {
             return Err(self.wait(FINAL_POSITION_MS, format!("{other} may have more data")));
         }
         // A successor that has restarted can answer at the end of the patience.
-        if *is_automatic && waited_ms < PATIENCE_MS + FINAL_POSITION_MS && self.has_writer_kept_more() {
+        if *is_automatic && waited_ms < PATIENCE_MS + FINAL_POSITION_MS && self.has_primary_kept_more() {
             return Err(self.wait(PATIENCE_MS + FINAL_POSITION_MS, format!("{from} has more data")));
         }
         Ok(())
     }
 
-    /// Whether the old writer has lost data, but less than its successor. The pilot then promotes the writer instead.
-    fn has_writer_kept_more(&self) -> bool {
+    /// Whether the old primary has lost data, but less than its successor. The pilot then promotes the primary instead.
+    fn has_primary_kept_more(&self) -> bool {
         let (service, Task { from, side, .. }) = (&self.service, self.task);
         service.rules.keeps_whole_losses()
-            && !service.is_whole(from)
+            && !service.has_all_data(from)
             && service.obstacle(from).is_none()
             && service.loss_ms(from) < service.loss_ms(side)
     }
@@ -39,7 +39,7 @@ impl Judge<'_> {
     /// A copy that has not answered since the fence, or a side that the pilot is about to choose instead.
     fn better_side(&self) -> Option<&str> {
         let (service, Task { from, side, .. }) = (&self.service, self.task);
-        if service.is_writer_back(self.task) {
+        if service.is_primary_back(self.task) {
             return Some(from);
         }
         let sides =
