@@ -39,6 +39,9 @@ def parse_arguments() -> argparse.Namespace:
     moving.add_argument("--count", type=positive, default=100)
     for command in (comparison, telling):
         command.add_argument("--layout", choices=LAYOUTS, default="pair", help="trio: two servers in east, one in west, and the coordinators elsewhere")
+    for command in (comparison, telling, moving):
+        command.add_argument("--far", action="store_true", help="round trips of 70 to 150 ms between the regions, and `--distance wan`")
+    telling.add_argument("--loss", type=float, default=0, metavar="PERCENT", help="like --far, and all links between regions lose this share of their packets")
     for command in (faults, harmless):
         command.add_argument("--synchronous", action="store_true", help="commits wait for the standby")
         command.set_defaults(systems=["baton"])
@@ -47,9 +50,13 @@ def parse_arguments() -> argparse.Namespace:
     for command, handle in ((comparison, handle_compare), (telling, handle_stories), (moving, handle_moves), (faults, handle_faults), (harmless, handle_harmless)):
         add_flags(command, "target/dist/baton")
         command.set_defaults(handle=handle)
+    parser.set_defaults(layout="pair", far=False, loss=0)
     flags = parser.parse_args()
+    if not 0 <= flags.loss < 100:
+        telling.error(f"--loss is {flags.loss:g}, but must be at least 0 and below 100")
+    flags.layout = LAYOUTS[flags.layout]._replace(is_far=flags.far or flags.loss > 0, loss_percent=flags.loss)
     try:
-        flags.stories = [story.find(text, LAYOUTS[flags.layout]) for text in getattr(flags, "stories", [])]
+        flags.stories = [story.find(text, flags.layout) for text in getattr(flags, "stories", [])]
     except ValueError as error:
         telling.error(str(error))
     return flags
@@ -69,13 +76,13 @@ def play(jobs: Mapping[K, Callable[[World], T]], flags: argparse.Namespace, rend
 
 def handle_compare(flags: argparse.Namespace) -> None:
     keys = [(fault, system, number) for number in range(flags.rounds) for fault in flags.faults for system in flags.systems]
-    play({key: partial(compare.measure, *key[:2], (key[2] + 0.5) / flags.rounds, LAYOUTS[flags.layout]) for key in keys}, flags, compare.render)
+    play({key: partial(compare.measure, *key[:2], (key[2] + 0.5) / flags.rounds, flags.layout) for key in keys}, flags, compare.render)
     if flags.count:
         handle_moves(flags)
 
 
 def handle_stories(flags: argparse.Namespace) -> None:
-    layout = LAYOUTS[flags.layout]
+    layout = flags.layout
     chosen = [*flags.stories, *(story.invent(seed, layout) for seed in range(flags.seed, flags.seed + flags.random))]
     chosen += story.list_rescues(layout).values() if flags.rescues else []
     named = {one.name: one for one in chosen} or story.read_table(layout)
@@ -88,7 +95,7 @@ def handle_stories(flags: argparse.Namespace) -> None:
 
 
 def handle_moves(flags: argparse.Namespace) -> None:
-    play({system: partial(moves.measure, system, flags.count) for system in flags.systems}, flags, moves.render)
+    play({system: partial(moves.measure, system, flags.count, flags.layout.is_far) for system in flags.systems}, flags, moves.render)
 
 
 def render_lines(lines: dict[int, str]) -> str:

@@ -8,6 +8,7 @@ from typing import NamedTuple
 from failovers.layout import Layout
 from failovers.pair import SYSTEMS
 from failovers.table import render_table
+from lab.client import Client
 from lab.system import holds_within
 from lab.world import World
 
@@ -20,6 +21,8 @@ SECONDS_WITHOUT_QUORUM = 50
 
 class Result(NamedTuple):
     seconds: float
+    # The same for a client that keeps opening connections.
+    eager_seconds: float
     late_writes: int
     lost_writes: int
 
@@ -27,6 +30,8 @@ class Result(NamedTuple):
 def measure(fault: str, system: str, phase: float, layout: Layout, world: World) -> Result:
     """`phase`, from 0 to 1, spreads the rounds over the ten seconds of Patroni's loop."""
     pair, old = SYSTEMS[system].set_up(world, layout), layout.sides[0]
+    eager = Client(world, list(pair.databases.values()))
+    eager.keep_knocking(list(pair.databases.values()))
     time.sleep(1 + 10 * phase)
     if fault == "rescue":
         world.stall(old, pair.databases[old].port, layout.sides[1:])
@@ -57,15 +62,15 @@ def measure(fault: str, system: str, phase: float, layout: Layout, world: World)
             for region in layout.coordinators:
                 pair.start(pair.roles(region)[0], region)
     sides = layout.sides if fault == "quorum" else layout.sides[1:]
-    if not holds_within(RECOVERY_TIMEOUT, lambda: pair.client.side() in sides):
-        return Result(math.inf, len(pair.late_writes(old, 0)), 0)
-    seconds = max(pair.client.gaps(began))
+    if not holds_within(RECOVERY_TIMEOUT, lambda: pair.client.side() in sides and eager.side() in sides):
+        return Result(math.inf, math.inf, len(pair.late_writes(old, 0)), 0)
+    seconds, eager_seconds = max(pair.client.gaps(began)), max(eager.gaps(began))
     if fault == "reboot":
         booted = time.monotonic()
         pair.boot(old)
-        seconds = time.monotonic() - booted if holds_within(RECOVERY_TIMEOUT, pair.is_joined) else math.inf
+        seconds = eager_seconds = time.monotonic() - booted if holds_within(RECOVERY_TIMEOUT, pair.is_joined) else math.inf
     lost = pair.lost_writes()
-    return Result(seconds, len(pair.late_writes(old, 0)), len(lost))
+    return Result(seconds, eager_seconds, len(pair.late_writes(old, 0)), len(lost))
 
 
 def render(by_round: dict[tuple[str, str, int], Result]) -> str:
@@ -73,11 +78,11 @@ def render(by_round: dict[tuple[str, str, int], Result]) -> str:
     for (fault, system, _), result in by_round.items():
         results.setdefault((fault, system), []).append(result)
     medians = {key: statistics.median(one.seconds for one in rounds) for key, rounds in results.items()}
-    rows = [["FAULT", "SYSTEM", "ROUNDS", "MEDIAN S", "RANGE S", "FIRST / THIS", "LATE WRITES", "LOST WRITES"]]
+    rows = [["FAULT", "SYSTEM", "ROUNDS", "MEDIAN S", "RANGE S", "FIRST / THIS", "EAGER S", "LATE WRITES", "LOST WRITES"]]
     for (fault, system), rounds in results.items():
-        seconds, late, lost = zip(*rounds)
+        seconds, eager, late, lost = zip(*rounds)
         median = medians[fault, system]
         ratio = next(first for (own, _), first in medians.items() if own == fault) / median
         times = [f"{median:.1f}", f"{min(seconds):.1f}–{max(seconds):.1f}", "–" if math.isnan(ratio) else f"{ratio:.2f}"]
-        rows.append([fault, system, str(len(rounds)), *times, str(sum(late)), str(sum(lost))])
+        rows.append([fault, system, str(len(rounds)), *times, f"{statistics.median(eager):.1f}", str(sum(late)), str(sum(lost))])
     return render_table(rows)

@@ -11,6 +11,9 @@ class Layout(NamedTuple):
     # The regions with an agent. Those without a side send the canary.
     agents: list[str]
     stories: str
+    # The regions are an ocean apart, and their links lose this share of the packets.
+    is_far: bool = False
+    loss_percent: float = 0
 
     def regions(self) -> list[str]:
         return list(dict.fromkeys(self.sides + self.coordinators))

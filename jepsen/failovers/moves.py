@@ -13,8 +13,8 @@ from lab.world import ADDRESS, World
 BALANCER = "listen shop\n bind 127.0.0.1:5000\n option httpchk GET /primary\n default-server check port 8008 inter 200ms fall 1 rise 1 on-marked-down shutdown-sessions\n"
 
 
-def measure(system: str, count: int, world: World) -> list[str]:
-    pair = SYSTEMS[system].set_up(world, PAIR)
+def measure(system: str, count: int, is_far: bool, world: World) -> list[str]:
+    pair = SYSTEMS[system].set_up(world, PAIR._replace(is_far=is_far))
     pooler = PgBouncer(world, "north", "shop = dbname=postgres host=127.0.0.1 port=5000")
     if isinstance(pair, Baton):
         pair.cluster.apply("Service", "shop", **managed_spec(*pair.databases.values(), synchronous=pair.is_synchronous), poolers=[pooler.spec()])

@@ -14,6 +14,7 @@ from failovers.layout import PAIR, Layout
 from lab import mysql, postgres, redis
 from lab.client import Client, Write, find_late, find_lost
 from lab.cluster import ENDED, Cluster
+from lab.delay import add_oceans
 from lab.mysql import MySql
 from lab.notes import Notes
 from lab.postgres import STORY_SETTINGS, TABLE, Postgres, kit_values
@@ -45,6 +46,8 @@ class Pair(ABC, Generic[S]):
     def __init__(self, world: World, layout: Layout, kind: Callable[..., S]) -> None:
         self.world, self.layout = world, layout
         world.add(*layout.regions())
+        if layout.is_far:
+            add_oceans(layout.regions(), layout.loss_percent)
         self.databases = {side: kind(side, folder=mount_disk(ROOT / f"disk-{side}", DISK_SIZE)) for side in layout.sides}
         self.marks: dict[str, int] = {}
 
@@ -141,7 +144,7 @@ class Baton(Pair[S]):
         super().__init__(world, layout, kind)
         self.is_synchronous = is_synchronous
         self.begin()
-        self.cluster = Cluster(world, "regional", places=layout.coordinators, regions=layout.agents)
+        self.cluster = Cluster(world, "wan" if layout.is_far else "regional", places=layout.coordinators, regions=layout.agents)
         for side, server in self.databases.items():
             self.cluster.start_keeper(side, f"--protect shop={server.port}")
         self.start_clients()
@@ -177,7 +180,7 @@ class Baton(Pair[S]):
             and self.cluster.is_complete()
             and set(self.cluster.runs().values()) <= ENDED
             and bool(self.cluster.baton("ready", "--strict", "shop-move"))
-            and (self.layout == PAIR or self.cluster.json("service", "show", "shop")["health"] == "serving")
+            and (self.layout.sides == PAIR.sides or self.cluster.json("service", "show", "shop")["health"] == "serving")
         )
 
     def is_busy(self) -> bool:

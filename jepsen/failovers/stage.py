@@ -8,6 +8,7 @@ from collections.abc import Callable
 from typing import Any
 
 from failovers.pair import DISK_SIZE, Moment, Pair
+from lab.delay import change_links
 from lab.system import attempt, holds_within, send
 from lab.world import ADDRESS, mount_disk
 
@@ -85,6 +86,26 @@ class Stage:
     def heal(self, *regions: str) -> None:
         for region in regions:
             self.world.heal(region)
+
+    def drop(self, source: str, destination: str) -> None:
+        self.world.drop(source, destination)
+
+    def change_links(self, field: str, words: tuple[str, ...]) -> None:
+        """One region stands for all of its links."""
+        region, *others, amount = words
+        change_links(((region, other) for other in others or self.pair.layout.regions() if other != region), **{field: float(amount)})
+
+    def delay(self, *words: str) -> None:
+        self.change_links("round_trip_ms", words)
+
+    def jitter(self, *words: str) -> None:
+        self.change_links("jitter_percent", words)
+
+    def loss(self, *words: str) -> None:
+        self.change_links("loss_percent", words)
+
+    def narrow(self, *words: str) -> None:
+        self.change_links("mbit", words)
 
     def kill_leader(self, *regions: str) -> None:
         for region in regions:

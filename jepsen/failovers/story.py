@@ -11,6 +11,7 @@ MOMENTS = ["failing_over", "stopping", "stopped", "fenced", "moved", "rebuilding
 # Only the clients' writes show these.
 NEED_CLIENTS = {"stopped", "moved", "redundant", "fail_over", "lose_primary", "keep_crashing"}
 SECONDS = r"\d{1,3}(\.\d+)?"
+AMOUNT = r"\d{1,4}(\.\d+)?"
 REPAIRS = [("off", "on"), ("off", "on"), ("cut", "heal"), ("crash", "supervisor")]
 # The faults of a server whose host lives, each with its repair.
 SERVER_FAULTS = {
@@ -35,7 +36,7 @@ def grammar(layout: Layout) -> dict[str, tuple[str, str]]:
     """The words that may follow each verb, as a pattern and for people. `Stage` has a method for each verb."""
     side, region, a_side = f"({'|'.join(layout.sides)})", f"({'|'.join(layout.regions())})", f"it takes {' or '.join(layout.sides)}"
     # The logs show the other moments only for a pair.
-    moments = MOMENTS if layout == PAIR else [moment for moment in MOMENTS if moment in NEED_CLIENTS]
+    moments = MOMENTS if layout.sides == PAIR.sides else [moment for moment in MOMENTS if moment in NEED_CLIENTS]
     leaders = f"({'|'.join(layout.coordinators)})"
     return {
         "wait": (SECONDS, "a pause is a number of seconds below 1000, without a unit"),
@@ -43,6 +44,8 @@ def grammar(layout: Layout) -> dict[str, tuple[str, str]]:
         **dict.fromkeys(["off", "on", "cut", "heal", "shutdown"], (f"{region}( {region})*", f"it takes one or more of {', '.join(layout.regions())}, each once")),
         **dict.fromkeys(["kill_leader", "start_leader"], (f"{leaders}( {leaders})*", f"it takes one or more of {', '.join(layout.coordinators)}, each once")),
         **dict.fromkeys(["on_slowly", "fail_over", "crash", "supervisor", "firewall", "block", "unblock", "fill", "enlarge", "spoil", "mend", "keep_crashing", "stall"], (side, a_side)),
+        "drop": (f"{region} {region}", "it takes the region that sends, and the one that no longer receives"),
+        **dict.fromkeys(["delay", "jitter", "loss", "narrow"], (f"{region}( {region})? {AMOUNT}", "it takes one or two regions, and then a number without a unit")),
         "signal": (f"{side} (STOP|CONT|TERM|INT|QUIT|KILL)", f"{a_side}, and then STOP, CONT, TERM, INT, QUIT or KILL"),
         "by_hand": (f"{side} (start|stop|restart|promote)", f"{a_side}, and then start, stop, restart or promote"),
         **dict.fromkeys(["move", "idle", "busy", "lose_primary", "unstall"], ("", "it takes no further word")),

@@ -10,11 +10,12 @@ from pathlib import Path
 from game_day.desk import Desk
 from game_day.events import Schedule, preparations
 from game_day.verdict import Event
-from lab.delay import delay_packets
+from lab.delay import change_links
 from lab.host import Host
 from lab.system import Failure
+from lab.world import REGIONS
 
-ONE_WAY_MS = 15
+ROUND_TRIP_MS = 30
 UNITS = ["baton-server", "baton-agent", "baton-keeper"]
 # Each is a command that causes a fault on a host, and one that ends it.
 FAULTS = {
@@ -93,7 +94,7 @@ def print_sizes(desk: Desk) -> None:
 
 def night(minutes: float, seed: int, package: Path, desk: Desk) -> Schedule:
     yield from preparations(package, desk)
-    delay_packets(ONE_WAY_MS)
+    change_links(itertools.combinations(REGIONS, 2), round_trip_ms=ROUND_TRIP_MS)
     # A frozen primary that wakes up commits requests from before its fence. The verdict shows whether a client got an answer to one.
     desk.may_discard = True
     end = time.monotonic() + 60 * minutes

@@ -5,7 +5,7 @@ import math
 import threading
 import time
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from typing import NamedTuple
 
 from lab.postgres import Postgres, connect_by_libpq
@@ -14,6 +14,7 @@ from lab.system import PATIENCE_S, Failure, holds_within, wait_for
 from lab.world import ADDRESS, World, entered
 
 REGION_AT = {address: region for region, address in ADDRESS.items()}
+KNOCK_INTERVAL_S = 0.1
 clients = itertools.count()
 
 
@@ -93,6 +94,23 @@ class Client:
                     if not (self.is_witness and isinstance(error, Refusal)):
                         connection.close()
                         store = None
+
+    def keep_knocking(self, servers: Sequence[Server]) -> None:
+        """While it has no write, it also opens a new connection to each server ten times a second. No timeout then rounds up an outage."""
+
+        def knock(server: Server, row: str) -> None:
+            with suppress(Failure, OSError), entered(self.region), server.connect() as store:
+                sent = time.monotonic()
+                store(row)
+                self.writes.append(Write(row, server.region, sent, time.monotonic()))
+
+        def watch() -> None:
+            while True:
+                time.sleep(KNOCK_INTERVAL_S)
+                for server in [] if self.side(within_s=2 * KNOCK_INTERVAL_S) else servers:
+                    threading.Thread(target=knock, args=(server, f"{next(clients)}/0"), daemon=True).start()
+
+        threading.Thread(target=watch, daemon=True).start()
 
     def side(self, within_s: float = 1) -> str | None:
         """The side that has taken a recent write."""

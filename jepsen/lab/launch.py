@@ -23,7 +23,7 @@ T = TypeVar("T")
 
 PATH = os.environ["PATH"] + ":/usr/sbin:/sbin"
 # No other variable reaches a world: a proxy, or a cluster of the user, must not be contacted.
-SETTINGS = ["PGBIN", "MYSQL_BIN", "REDIS_BIN", "BATON_RELEASE", "BATON_RELEASE_SOURCE"]
+SETTINGS = ["BATON_LOG", "PGBIN", "MYSQL_BIN", "REDIS_BIN", "BATON_RELEASE", "BATON_RELEASE_SOURCE"]
 NAMESPACES = "unshare --net --mount --ipc --pid --fork --mount-proc --kill-child".split()
 # This shell is the first process of the world. It reaps the orphans, and all processes end with it. Its mounts are shared only with the regions.
 INIT = f'mount --make-rshared /; mount -t tmpfs none /run; mount -t tmpfs none /dev/shm; mkdir -m 1777 {ROOT} {PROGRAMS}; cd {ROOT}; "$@"; exit'

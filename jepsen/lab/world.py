@@ -140,9 +140,10 @@ class World:
 
     def update_router(self) -> None:
         rules = ["flush chain ip router cuts"]
-        for ends in self.drops | {ends for region in self.off for ends in ((region, None), (None, region))}:
-            links = [f"{key} {region}" for key, region in zip(("iifname", "oifname"), ends) if region]
-            rules.append(f"add rule ip router cuts {' '.join(links)} drop")
+        for source, destination in self.drops | {ends for region in self.off for ends in ((region, None), (None, region))}:
+            # A delayed packet passes the router twice, so no pass has both of its links.
+            matches = [source and f"iifname {source}", destination and (f"ip daddr {ADDRESS[destination]}" if source else f"oifname {destination}")]
+            rules.append(f"add rule ip router cuts {' '.join(filter(None, matches))} drop")
         run("nft", "; ".join(rules))
 
     def block(self, region: str, port: int, sources: str = "iif eth0") -> None:
