@@ -2,14 +2,13 @@
 
 use std::io;
 
-use baton_transport::connect::{Connect, Connecting, tcp};
+use baton_transport::connect::{Connect, Connecting};
+use baton_transport::dial::dial;
 use hyper_util::rt::TokioIo;
 use rustls::pki_types::ServerName;
 use rustls::{AlertDescription, CertificateError};
-use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tonic::transport::{Channel, Endpoint, Uri};
-use tower::{Service as _, ServiceExt as _};
 
 use crate::authority::agent_server_name;
 use crate::credentials::Credentials;
@@ -62,12 +61,6 @@ async fn open_stream(own: Tls, agent: Option<ServerName<'static>>, to: Uri) -> i
         Err(_) if own.plain => Ok(TokioIo::new(Box::new(dial(to).await?))),
         Err(error) => Err(io::Error::new(error.kind(), explain_handshake_error(&error))),
     }
-}
-
-async fn dial(to: Uri) -> io::Result<TcpStream> {
-    let mut connector = tcp();
-    let connector = connector.ready().await.map_err(io::Error::other)?;
-    Ok(connector.call(to).await.map_err(io::Error::other)?.into_inner())
 }
 
 /// Explains a failed handshake to the user.

@@ -118,6 +118,7 @@ fn listen(address: SocketAddr) -> io::Result<TcpListener> {
     // After a restart, ended connections can still occupy the port.
     socket.set_reuseaddr(true)?;
     socket.bind(address)?;
+    baton_transport::dial::retransmit_steadily(&socket);
     socket.listen(BACKLOG)
 }
 

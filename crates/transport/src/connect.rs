@@ -4,17 +4,15 @@ use std::error::Error as _;
 use std::fmt;
 use std::io::ErrorKind;
 use std::iter::successors;
-use std::time::Duration;
 
 use futures::future::BoxFuture;
-use hyper_util::client::legacy::connect::HttpConnector;
+use hyper_util::rt::TokioIo;
+use tokio::net::TcpStream;
 use tonic::Status;
-use tonic::transport::{Channel, Endpoint, Error};
+use tonic::transport::{Channel, Endpoint, Error, Uri};
+use tower::service_fn;
 
-use crate::names::Names;
-
-/// Long enough for a round trip around the world and one lost packet. It does not include the TLS handshake.
-const TCP_CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+use crate::dial::dial;
 
 /// A connection that is being made.
 pub type Connecting = BoxFuture<'static, Result<Channel, Error>>;
@@ -34,22 +32,17 @@ pub struct Tcp;
 
 impl Connect for Tcp {
     fn connect_lazy(&self, to: &Endpoint) -> Channel {
-        to.connect_with_connector_lazy(tcp())
+        to.connect_with_connector_lazy(service_fn(open_stream))
     }
 
     fn connect(&self, to: &Endpoint) -> Connecting {
         let to = to.clone();
-        Box::pin(async move { to.connect_with_connector(tcp()).await })
+        Box::pin(async move { to.connect_with_connector(service_fn(open_stream)).await })
     }
 }
 
-/// A TCP connector like tonic's default one, but it resolves host names with [`Names`].
-pub fn tcp() -> HttpConnector<Names> {
-    let mut tcp = HttpConnector::new_with_resolver(Names);
-    tcp.enforce_http(false);
-    tcp.set_nodelay(true);
-    tcp.set_connect_timeout(Some(TCP_CONNECT_TIMEOUT));
-    tcp
+async fn open_stream(to: Uri) -> std::io::Result<TokioIo<TcpStream>> {
+    dial(to).await.map(TokioIo::new)
 }
 
 /// The endpoint at this address, with the settings that all connections share.

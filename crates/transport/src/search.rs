@@ -24,6 +24,8 @@ pub enum LastAnswer {
     Silent,
     /// It cannot be reached.
     Unreachable,
+    /// Its host does not answer at all, so asking costs that host nothing.
+    CutOff,
 }
 
 /// One search for the leader. Clones share what they know.
@@ -65,12 +67,12 @@ impl Search {
             let has_noticed = match &last {
                 LastAnswer::Answered => true,
                 LastAnswer::Named(leader) => *leader != known.previous_leader,
-                LastAnswer::Silent | LastAnswer::Unreachable => false,
+                LastAnswer::Silent | LastAnswer::Unreachable | LastAnswer::CutOff => false,
             };
             if has_noticed {
                 known.previous_leader.clear();
             }
-            let times = known.times(server) + 1;
+            let times = if last == LastAnswer::CutOff { 0 } else { known.times(server) + 1 };
             let history = History { last, answer: known.answers, times };
             known.by_server.insert(server.to_owned(), history);
         });
@@ -119,6 +121,8 @@ impl CoordinatorStates {
             return 0..10;
         }
         let (shortest_ms, max_doublings) = match &history.last {
+            // The attempt itself has taken a second, and the link may return at any moment.
+            LastAnswer::CutOff => (5, 0),
             LastAnswer::Answered => (5, 7),
             LastAnswer::Silent => (250, 2),
             // The named coordinator leads, and may be busy with other agents. Only the previous leader can be dead
@@ -201,6 +205,18 @@ mod tests {
         });
         assert!((100 * MS..112 * MS).contains(&waited), "{waited:?}");
         assert!(paused(&search, "b:1").await >= 1280 * MS);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_host_that_is_cut_off_is_tried_at_a_fixed_rate() {
+        let search = Search::after("b:1");
+        search.record_answer("a:1", LastAnswer::Answered);
+        for _ in 0..20 {
+            search.record_answer("b:1", LastAnswer::CutOff);
+            assert!(paused(&search, "b:1").await <= 16 * MS);
+        }
+        search.record_answer("b:1", LastAnswer::Answered);
+        assert!(paused(&search, "b:1").await <= 16 * MS, "its election is about to end");
     }
 
     #[tokio::test(start_paused = true)]

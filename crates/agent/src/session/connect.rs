@@ -11,6 +11,7 @@ use baton_api::{
 };
 use baton_transport::connect::{Connect, endpoint};
 use baton_transport::connections::Connections;
+use baton_transport::dial::DIAL_TIMEOUT;
 use baton_transport::search::{LastAnswer, Search};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -97,6 +98,8 @@ enum CoordinatorAnswer {
     Nothing(String),
     /// No connection could be made, for this reason.
     Unreachable(String),
+    /// The same, because its host is silent.
+    CutOff(String),
     /// It does not answer in time.
     Silent(String),
 }
@@ -106,6 +109,7 @@ impl CoordinatorAnswer {
         match self {
             Self::Leader(leader) => LastAnswer::Named(leader.clone()),
             Self::Unreachable(_) => LastAnswer::Unreachable,
+            Self::CutOff(_) => LastAnswer::CutOff,
             Self::Silent(_) => LastAnswer::Silent,
             Self::Welcome(_) | Self::Refused(_) | Self::Nothing(_) => LastAnswer::Answered,
         }
@@ -200,6 +204,7 @@ impl LeaderSearch {
                 }
                 CoordinatorAnswer::Nothing(reason)
                 | CoordinatorAnswer::Unreachable(reason)
+                | CoordinatorAnswer::CutOff(reason)
                 | CoordinatorAnswer::Silent(reason) => reason,
             };
             if !has_warned && since.elapsed() >= WARN_AFTER {
@@ -224,11 +229,15 @@ async fn ask(
     hello: FromAgent,
 ) -> (String, CoordinatorAnswer) {
     search.pause(&server).await;
+    let began = Instant::now();
     let channel = match connections.to(&server).await {
         Ok(channel) => channel,
         Err(reason) => {
             let reason = format!("{server} cannot be reached: {reason}");
-            return (server, CoordinatorAnswer::Unreachable(reason));
+            return match began.elapsed() < DIAL_TIMEOUT {
+                true => (server, CoordinatorAnswer::Unreachable(reason)),
+                false => (server, CoordinatorAnswer::CutOff(reason)),
+            };
         }
     };
     let answer = match timeout(search.patience(&server), handshake(channel, &server, hello)).await {
