@@ -641,3 +641,21 @@ fn a_receipt_does_not_include_the_refusals_before_its_outage() {
     let news = baton_pilot::client_news(&world.state, "shop", (&samples, true), 0, world.now());
     assert!(matches!(&news, Some(ClientNews::Ended(receipts)) if receipts[0].last == began), "{news:?}");
 }
+
+#[test]
+fn short_cuts_blame_neither_the_server_nor_a_canceled_run() {
+    for cut_ms in [4500, 5000, 5500, 6000] {
+        let (mut world, mut said) = (World::new(Setting::Database, &ROWS), String::new());
+        for _ in 0..5 {
+            world.strike(Fault::Cut(0));
+            world.wait(cut_ms);
+            world.strike(Fault::Repair(0));
+            for _ in 0..10_000 / TICK_MS {
+                world.tick();
+                said.extend(world.decisions[0].problems.iter().map(|problem| format!("{}\n", problem.what)));
+            }
+        }
+        assert!(!said.contains("finds no server") && !said.contains("has failed"), "{said}");
+        assert!(cut_ms < 5500 || said.contains("the lease of east has run out"), "{cut_ms}: {said}");
+    }
+}

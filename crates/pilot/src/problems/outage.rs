@@ -82,7 +82,12 @@ pub(crate) fn cause(facts: &Facts<'_>) -> String {
         _ if let Some(cause) = of_canary => cause,
         _ if facts.has_lost_data() => format!("{primary} lacks data that it had, or has another history"),
         Ports::Down if facts.is(primary, Role::Primary) => {
-            format!("the keeper in {primary} finds no server on a port that it protects")
+            match service.lease_of(primary).and_then(|(lease, side)| lease.keeper(side)) {
+                Some(keeper) if !keeper.is_listening => {
+                    format!("the keeper in {primary} finds no server on a port that it protects")
+                }
+                _ => format!("the lease of {primary} has run out"),
+            }
         }
         Ports::Closed | Ports::Following if facts.is(primary, Role::Primary) => {
             format!("{primary} is closed")
