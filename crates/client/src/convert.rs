@@ -11,8 +11,8 @@ use baton_api as api;
 
 use crate::view::{
     Cancellation, Chance, Choice, Danger, Dataset, DatasetList, DecisionResult, Doubt, Objectives, Plan,
-    PlanList, RunKind, RunStatus, RunSummary, RunView, Service, ServiceLease, ServiceLimits, ServiceList,
-    Template, Time, Verdict,
+    PlanList, RenewalGap, RunKind, RunStatus, RunSummary, RunView, Service, ServiceLease, ServiceLimits,
+    ServiceList, Template, Time, Verdict,
 };
 use crate::{DecisionKind, Error, legacy};
 
@@ -140,9 +140,17 @@ fn service(file: api::AutomationView) -> Option<Service> {
         changed_at: view(wire.changed_at_ms),
         problems: view(wire.problems),
         limits: ServiceLimits { at_most: wire.at_most, at_least: wire.at_least },
-        lease: wire.lease.map(|api::ServiceLeaseView { summary, holder, permit, lasts_ms, keepers }| {
-            ServiceLease { summary, holder: view(holder), permit, lasts_ms, keepers }
-        }),
+        lease: wire.lease.map(
+            |api::ServiceLeaseView { summary, holder, permit, lasts_ms, keepers, gaps }| {
+                let gap = |api::RenewalGapView { lasted_ms, ended_ms, covering_ms }| RenewalGap {
+                    lasted_ms,
+                    ended_at: view(ended_ms),
+                    covering_ms,
+                };
+                let gaps = gaps.into_iter().map(gap).collect();
+                ServiceLease { summary, holder: view(holder), permit, lasts_ms, keepers, gaps }
+            },
+        ),
         defaults: wire.defaults,
         plans: wire.plans,
         data: wire.data,

@@ -203,7 +203,25 @@ fn service_metrics(state: &State) -> Vec<Metric> {
             Some(sample(vec![service(), ("region", one.region)], u64::from(one.is_active?)))
         }));
     }
+    let (mut gaps, mut covering) = (Vec::new(), Vec::new());
+    for (name, _) in state.leases().filter(|_| state.rules().records_renewal_gaps()) {
+        let Some((_, record)) = state.service(name) else { continue };
+        let longest = record.clients().renewal_gaps.longest(now.wall_ms).next().unwrap_or_default();
+        let seconds = |ms: u64| Sample { labels: vec![("service", name.to_owned())], value: count(ms) / 1e3 };
+        gaps.push(seconds(longest.lasted_ms));
+        covering.extend(longest.covering_ms().map(seconds));
+    }
     vec![
+        Metric::gauges(
+            "service_lease_gap_seconds",
+            "The longest gap between renewals in the last 30 days; 0 if none was 2 s or more",
+            gaps,
+        ),
+        Metric::gauges(
+            "service_lease_covering_seconds",
+            "The shortest lease that covers that gap; absent if none does",
+            covering,
+        ),
         Metric::gauges(
             "service_active",
             "Whether a service is active in a region; absent if unknown",

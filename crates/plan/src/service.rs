@@ -3,6 +3,7 @@
 //! The order of the variants and fields is the format on disk: only append.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
 
@@ -12,6 +13,9 @@ use crate::managed::Managed;
 use crate::plan::{Command, Param, ParamKind, Plan};
 use crate::reference::Template;
 use crate::stored::{since_5, since_6};
+
+/// How long a lease may last.
+pub const LEASE_MS: RangeInclusive<u64> = 3000..=20_000;
 
 /// Something that is active in some of its regions.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -390,4 +390,6 @@ changes! {
     KEPT_COPIES = 8 => keeps_last_copy;
     /// A side that is added during a restart gets its turn.
     ADDED_TURNS = 8 => restarts_added_sides;
+    /// The record of a service has the longest gaps between the renewals of its lease.
+    RENEWAL_GAPS = 8 => records_renewal_gaps;
 }

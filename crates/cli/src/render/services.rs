@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use baton_client::view::{Health, Service, ServiceDetails, ServiceLimits, ServiceList};
 use baton_plan::duration::describe;
-use baton_report::services::{describe_side, remedy};
+use baton_report::services::{describe_gap, describe_side, remedy};
 use baton_report::{format_availability, format_receipt};
 use owo_colors::Style;
 use serde::Serialize;
@@ -49,6 +49,7 @@ impl Data for ServiceDetails {
         let change = service.changed_by.as_ref().zip(service.changed_at);
         let keepers = service.lease.iter().flat_map(|lease| &lease.keepers);
         let keepers = Vec::from_iter(keepers.map(|(region, state)| format!("{region} {state}")));
+        let gap = |place: usize| Some(describe_gap(service.lease.as_ref()?.gaps.get(place)?));
         let fields = [
             ("health:", Some(format_health(service))),
             (
@@ -88,6 +89,9 @@ impl Data for ServiceDetails {
             ("description:", service.description.clone()),
             ("limits:", format_limits(service.limits)),
             ("lease:", service.lease.as_ref().map(|lease| lease.summary.clone())),
+            ("lease gaps:", gap(0)),
+            ("", gap(1)),
+            ("", gap(2)),
             ("keepers:", list(&keepers)),
             ("changed by:", change.map(|(who, at)| format!("{who}, at {at}"))),
             ("generation:", Some(service.generation.to_string())),

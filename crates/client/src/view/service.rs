@@ -207,6 +207,20 @@ pub struct ServiceLease {
     pub lasts_ms: Option<u64>,
     /// The keeper of each region: `open`, `closed` or `missing`.
     pub keepers: BTreeMap<String, String>,
+    /// The longest gaps between renewals in the last 30 days, the longest first. Gaps below two seconds are not recorded.
+    pub gaps: Vec<RenewalGap>,
+}
+
+/// The time from the request of one renewal of a lease to the next answer.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct RenewalGap {
+    /// Its length.
+    pub lasted_ms: u64,
+    /// When the answer came.
+    pub ended_at: Time,
+    /// The shortest lease under which the primary would have stayed open. Without it, no lease is long enough.
+    pub covering_ms: Option<u64>,
 }
 
 /// In how many regions a service may be active.

@@ -8,6 +8,7 @@ use baton_plan::since::Rules;
 use baton_plan::stored::{since_7, since_8};
 use serde::{Deserialize, Serialize};
 
+use crate::clients::renewal_gaps::{RenewalGap, RenewalGaps};
 use crate::clients::unmeasured::Unmeasured;
 use crate::log::Stamp;
 use crate::plans::retention::{DAY_MS, Retention};
@@ -50,6 +51,9 @@ pub struct Clients {
     /// The wall times between which the coordinators last could record nothing.
     #[serde(with = "since_8")]
     pub unrecorded: (i64, i64),
+    /// How close its lease has come to running out.
+    #[serde(with = "since_8")]
+    pub renewal_gaps: RenewalGaps,
 }
 
 /// What the requests from one region to one side get.
@@ -149,6 +153,8 @@ pub enum ClientNews {
     },
     /// Whether Baton can tell from now on if the service serves. Since cluster version 7.
     Measured(bool),
+    /// The keeper of the primary has had no renewal for some time. Since cluster version 8.
+    RenewalGap(RenewalGap),
 }
 
 /// A run that has changed the service.

@@ -7,6 +7,7 @@ use baton_plan::stored::FIRST;
 use baton_plan::{Automation, StepTemplate};
 
 use crate::access::state::AccessChange;
+use crate::clients::ClientNews;
 use crate::command::Command;
 use crate::log::{Decision, Request};
 use crate::plans::document::{ChangeSet, Document};
@@ -121,6 +122,7 @@ impl Command {
             RecordPooler { .. } => (POOLERS, SMALL, None, All, false),
             RecordRelease { .. } => (HOSTS, SMALL, None, All, false),
             RecordRescue { .. } => (RESCUE, SMALL, None, All, false),
+            RecordClients { news: ClientNews::RenewalGap(_), .. } => (RENEWAL_GAPS, SMALL, None, All, false),
             RecordClients { .. } | RecordTrace { .. } => (CANARIES, OUTPUTS, None, All, false),
             Wish { request, service, wish, .. } => {
                 (wish.version(), SMALL, Some(request), Registered(Kind::Service, service), false)

@@ -60,6 +60,9 @@ impl State {
             ClientNews::Measured(is_measured) => {
                 self.services.change_clients(name, |clients| clients.note_measured(*is_measured, now));
             }
+            ClientNews::RenewalGap(gap) => {
+                self.services.change_clients(name, |clients| clients.renewal_gaps.insert(*gap));
+            }
             ClientNews::Page(reason) => {
                 self.services.change_clients(name, Clients::note_page);
                 let message =

@@ -3,6 +3,7 @@
 use baton_api as api;
 use baton_engine::RegionStatus;
 use baton_engine::State;
+use baton_engine::clients::RenewalGap;
 use baton_engine::managed::{Next, PoolerState, RestartEnd, Role, SideState};
 use baton_engine::services::ManagedService;
 use baton_lease::Lease;
@@ -58,7 +59,10 @@ pub(crate) fn service(state: &State, name: &str, is_listed: bool) -> Option<api:
         plans: state.plans_changing(name),
         data: service.data.clone(),
         defaults: state.services.defaults(name, None).into_iter().collect(),
-        lease: record.lease().zip(state.describe_lease(name)).map(|(own, summary)| lease(own, summary)),
+        lease: record
+            .lease()
+            .zip(state.describe_lease(name))
+            .map(|(own, summary)| lease(own, summary, record.clients().renewal_gaps.longest(now.wall_ms))),
     })
 }
 
@@ -165,7 +169,7 @@ fn region(if_lost: Option<api::PlanReadiness>, status: RegionStatus) -> api::Ser
     }
 }
 
-fn lease(lease: &Lease, summary: String) -> api::ServiceLeaseView {
+fn lease(lease: &Lease, summary: String, gaps: impl Iterator<Item = RenewalGap>) -> api::ServiceLeaseView {
     let granted = lease.permit().filter(|permit| permit.grants(permit.holder));
     let keeper = |(side, region): (usize, &String)| {
         let word =
@@ -178,5 +182,10 @@ fn lease(lease: &Lease, summary: String) -> api::ServiceLeaseView {
         permit: lease.permit().map_or(0, |permit| permit.number),
         lasts_ms: lease.timer_ms(),
         keepers: lease.regions().iter().enumerate().map(keeper).collect(),
+        gaps: Vec::from_iter(gaps.map(|gap| api::RenewalGapView {
+            lasted_ms: gap.lasted_ms,
+            ended_ms: gap.ended_wall_ms,
+            covering_ms: gap.covering_ms(),
+        })),
     }
 }

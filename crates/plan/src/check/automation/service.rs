@@ -1,7 +1,6 @@
 //! Reads `kind: Service`. Its `check` is read as the probe of a generated step.
 
 use std::collections::BTreeSet;
-use std::ops::RangeInclusive;
 
 use super::dataset::region;
 use crate::automation::About;
@@ -14,14 +13,13 @@ use crate::document::Node;
 use crate::keys::{PROBE, SERVICE_CHECK, SERVICE_LEASE, SERVICE_LIMITS, SERVICE_SPEC};
 use crate::nearest::suggestion;
 use crate::plan::{AgentChoice, Plan};
-use crate::service::{Service, ServiceCheck};
+use crate::service::{LEASE_MS, Service, ServiceCheck};
 
 /// The most regions, datasets or needs of a service.
 const MAX_NAMES: u32 = 64;
 const DEFAULT_INTERVAL_MS: u64 = 10_000;
 pub(super) const MIN_INTERVAL_MS: u64 = 1000;
 /// A shorter lease would not survive one lost renewal. With a longer one, people would be called before it has run out.
-const LEASE_MS: RangeInclusive<u64> = 3000..=20_000;
 
 pub(super) fn read(spec: Field<'_>, about: Option<About>, plan: Option<Plan>) -> Option<Service> {
     let fields = spec.fields(&SERVICE_SPEC)?;
