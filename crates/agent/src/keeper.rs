@@ -8,9 +8,11 @@
 //! | Which packets are stopped? | `table` |
 //! | What survives a boot? What do `keeper check` and `keeper open` do? | `journal` |
 //! | Whom does it ask, and whom does it answer? | `sources`, `peer` |
+//! | What does it report about missing renewals? | `lapses`, `gaps` |
 //! | Does the server listen, and can clients reach it past the protected ports? | `listeners` |
 //! | Which connections of a closed side stay open, and which are reset? | `host`, `processes` |
 
+mod gaps;
 mod host;
 pub(crate) mod journal;
 mod lapses;
@@ -42,7 +44,7 @@ use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
 
 pub use self::journal::{Protection, check, list, open};
-use self::listeners::find_unserved;
+use self::listeners::{find_unlisted, find_unserved};
 use self::side::Side;
 use self::sources::{Renewal, Sources};
 use crate::data_dir::DataDir;
@@ -53,6 +55,7 @@ const MIN_RENEW_INTERVAL: Duration = Duration::from_millis(10);
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(3);
 /// The time in which a request reaches the leader.
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_millis(300);
+const LISTENER_INTERVAL: Duration = Duration::from_millis(100);
 const REPAIR_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The settings of a keeper.
@@ -152,12 +155,14 @@ pub async fn run(config: Config, shutdown: BoxFuture<'_, ()>) -> anyhow::Result<
     if let Some(credentials) = shared.credentials.clone() {
         tokio::spawn(keep_renewed(credentials, config.servers.clone()));
     }
+    baton_transport::dial::retransmit_steadily(&listener);
     host::watch(&shared);
     baton_observe::started();
     tokio::select! {
         served = peer::serve(Arc::clone(&shared), listener) => served.context("cannot answer the other keepers"),
         () = renew(&shared, &config) => Ok(()),
         () = repair(&shared) => Ok(()),
+        () = watch_listeners(&shared) => Ok(()),
         () = learning::follow(&shared, &id, &config) => Ok(()),
         () = async { shutdown.await; hand_over(&shared).await } => Ok(()),
     }
@@ -230,6 +235,20 @@ async fn repair(shared: &Shared) {
     loop {
         sleep(REPAIR_INTERVAL).await;
         shared.sides().iter_mut().for_each(|(service, side)| log_failure(service, side.repair()));
+    }
+}
+
+/// Makes the keeper report at once when a server stops or starts.
+async fn watch_listeners(shared: &Shared) {
+    let mut known = BTreeSet::new();
+    loop {
+        sleep(LISTENER_INTERVAL).await;
+        let protected = BTreeSet::from_iter(shared.sides().values().flat_map(Side::protected).copied());
+        let unlisted = find_unlisted(protected);
+        if unlisted != known {
+            known = unlisted;
+            shared.news.notify_one();
+        }
     }
 }
 

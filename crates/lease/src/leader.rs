@@ -55,6 +55,8 @@ impl Observation {
 pub struct Leader {
     began_ms: u64,
     promised_ms: u64,
+    /// That time is only the assumption about earlier leaders.
+    is_assumed: bool,
     /// When the holder's timer had run out by the log, unless this leader has promised since.
     run_out_ms: Option<u64>,
     /// The last report from each region, and when it came.
@@ -69,6 +71,7 @@ impl Leader {
         Leader {
             began_ms: now_ms,
             promised_ms: now_ms,
+            is_assumed: true,
             run_out_ms: None,
             reports: BTreeMap::new(),
             unconfirmed: BTreeMap::new(),
@@ -83,15 +86,30 @@ impl Leader {
         }
     }
 
+    /// Takes the proof that no request which an earlier leader has answered was sent after `sent_ms`.
+    /// It holds only for the memory with which the term began at `began_ms`, because a later one may lack promises of this leader.
+    pub fn backdate(&mut self, began_ms: u64, sent_ms: u64) {
+        if self.is_assumed && self.began_ms == began_ms {
+            self.promised_ms = self.promised_ms.min(sent_ms);
+        }
+    }
+
     /// Answers a keeper. A quorum must have confirmed the leader and the lease since the request came.
-    pub fn answer(&mut self, lease: &Lease, mut report: Report, now_ms: u64) -> Option<Permit> {
-        let region = &lease.regions()[lease.side_in(&report.status.keeper.region)?];
+    pub fn answer(&mut self, lease: &Lease, status: &Status, now_ms: u64) -> Option<Permit> {
+        lease.side_in(&status.keeper.region)?;
+        let permit = lease.permit().filter(|permit| permit.suits(status))?;
+        if permit.renews(&status.keeper) {
+            (self.promised_ms, self.is_assumed, self.run_out_ms) = (now_ms, false, None);
+        }
+        Some(permit.clone())
+    }
+
+    /// Notes a keeper's report. That promises nothing, so it needs no quorum.
+    pub fn hear(&mut self, lease: &Lease, mut report: Report, now_ms: u64) {
+        let Some(side) = lease.side_in(&report.status.keeper.region) else { return };
+        let region = &lease.regions()[side];
         self.reports.retain(|_, (at_ms, _)| now_ms < *at_ms + HEARD_TIMEOUT_MS);
         self.unconfirmed.retain(|region, _| self.reports.contains_key(region));
-        let permit = lease.permit().filter(|permit| permit.suits(&report.status)).cloned();
-        if permit.as_ref().is_some_and(|permit| permit.renews(&report.status.keeper)) {
-            (self.promised_ms, self.run_out_ms) = (now_ms, None);
-        }
         let bound =
             self.heard(region, now_ms).map(|(_, known)| &known.status).filter(|known| lease.is_bound(known));
         // Another keeper, even one with a copy of the journal, is heard only when the first has become silent.
@@ -103,7 +121,6 @@ impl Leader {
             }
             self.reports.insert(region.clone(), (now_ms, report));
         }
-        permit
     }
 
     /// Notes what a keeper has confirmed. True if it keeps asking, and does not follow the answers.
@@ -137,11 +154,14 @@ impl Leader {
     pub fn lapses(&self, now_ms: u64) -> impl Iterator<Item = Lapse> {
         let reports = self.reports.values().filter(move |_| now_ms >= self.began_ms + HEARD_TIMEOUT_MS);
         reports.flat_map(move |(at_ms, report)| {
-            let age_ms = now_ms.saturating_sub(*at_ms);
-            report
-                .lapses
-                .iter()
-                .map(move |lapse| Lapse { ago_ms: lapse.ago_ms.saturating_add(age_ms), ..*lapse })
+            report.lapses.iter().map(move |lapse| lapse.older_by(now_ms.saturating_sub(*at_ms)))
+        })
+    }
+
+    /// The long gaps between renewals that the keepers have reported.
+    pub fn gaps(&self, now_ms: u64) -> impl Iterator<Item = Lapse> {
+        self.reports.values().flat_map(move |(at_ms, report)| {
+            report.gaps.iter().map(move |gap| gap.older_by(now_ms.saturating_sub(*at_ms)))
         })
     }
 
@@ -211,7 +231,7 @@ impl Leader {
         let closed_after = |promised_ms: u64| {
             quiet_ms?.min(now_ms.saturating_sub(promised_ms)).checked_sub(lease.timer_ms()?)
         };
-        let closed_ms = closed_after(self.run_out_ms.unwrap_or(self.promised_ms));
+        let closed_ms = closed_after(self.run_out_ms.unwrap_or(u64::MAX).min(self.promised_ms));
         seen.promises = match closed_after(self.promised_ms) {
             Some(MARGIN_MS..) if permit.grant == Grant::Revoked => Promises::Over,
             _ if closed_ms.is_some() => Promises::RunOut,

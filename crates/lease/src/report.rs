@@ -129,9 +129,12 @@ pub struct Report {
     /// The recent lapses of its side. No leader has seen one that began and ended without a quorum.
     #[serde(default)]
     pub lapses: Vec<Lapse>,
+    /// Its longest recent gaps between renewals, each from the request of one to the next answer.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub gaps: Vec<Lapse>,
 }
 
-/// A time in which the holder's ports were closed only because nobody renewed its permit.
+/// A time in which nobody renewed the holder's permit. In [`Report::lapses`], its ports were closed for all of it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Lapse {
@@ -145,5 +148,9 @@ impl Lapse {
     /// A lapse with these values.
     pub fn new(lasted_ms: u64, ago_ms: u64) -> Lapse {
         Lapse { lasted_ms, ago_ms }
+    }
+
+    pub(crate) fn older_by(self, ms: u64) -> Lapse {
+        Lapse { ago_ms: self.ago_ms.saturating_add(ms), ..self }
     }
 }

@@ -35,7 +35,8 @@ impl Pair {
             self.now_ms += RENEW_INTERVAL_MS;
             for side in [EAST, WEST] {
                 let report = self.keepers[side].report(self.hosts[side].clone(), self.now_ms);
-                let answer = self.leader.answer(&self.lease, report, self.now_ms);
+                let answer = self.leader.answer(&self.lease, &report.status, self.now_ms);
+                self.leader.hear(&self.lease, report, self.now_ms);
                 if let Some(permit) = answer.filter(|_| self.stuck != Some(side)) {
                     self.keepers[side].adopt(permit);
                 }
@@ -99,4 +100,24 @@ fn a_gap_counts_until_the_keeper_sees_a_server_without_one() {
     pair.hosts[EAST].coverage = Coverage::Complete;
     pair.pass(1000);
     assert!(!pair.lease.coverage(EAST).has_gap());
+}
+
+#[test]
+fn a_new_leader_waits_from_the_last_quorum_unless_it_has_promised_itself() {
+    let promises = |began_ms: u64, has_promised: bool| {
+        let mut pair = Pair::new();
+        pair.lease.revoke(EAST, 6000);
+        pair.keepers[WEST].adopt(pair.lease.permit().unwrap().clone());
+        let mut leader = Leader::continuing(&pair.lease, 9000);
+        if has_promised {
+            let holder = pair.keepers[EAST].report(pair.hosts[EAST].clone(), 9000).status;
+            leader.answer(&Pair::new().lease, &holder, 9000);
+        }
+        leader.backdate(began_ms, 6000);
+        leader.hear(&pair.lease, pair.keepers[WEST].report(pair.hosts[WEST].clone(), 13_000), 13_000);
+        leader.observe(&pair.lease, |_| true, 13_000).0.promises
+    };
+    assert_eq!(promises(9000, false), Promises::Over);
+    assert_eq!(promises(9000, true), Promises::Running);
+    assert_eq!(promises(8000, false), Promises::Running, "this is not the memory with which the term began");
 }

@@ -21,6 +21,7 @@ enum Broken {
     HandoverDoesNotWait,
     TimerStartsWithTheAnswer,
     DeposedLeaderRenews,
+    NoticeRenews,
     NewLeaderHasNotPromised,
     RestartedKeeperHasNotPromised,
     NoMargin,
@@ -90,6 +91,8 @@ enum Disturbance {
     ReplaceKeeper(Side),
     NewLeader,
     AskDeposedLeader(Side),
+    /// Any coordinator tells a keeper of the permit, and promises nothing.
+    Notice(Side),
     Restore,
     Terms(u64),
     RemoveAndAdd,
@@ -136,6 +139,8 @@ struct Host {
 #[derive(Debug, Clone, PartialEq, Hash)]
 struct World {
     now_ms: u64,
+    /// When any leader has last renewed a permit. The voters of a new one can prove no earlier time.
+    promised_ms: u64,
     lease: Shared<Lease>,
     leader: Shared<Leader>,
     hosts: Vec<Shared<Host>>,
@@ -193,8 +198,16 @@ impl Search {
         let lease = Lease::new(if start == Start::Joining { &regions[..2] } else { regions }, LASTS_MS, 0);
         let (lease, leader, hosts) =
             (lease.into(), Leader::new(START_MS).into(), hosts.map(Shared::from).collect());
-        let mut world =
-            World { now_ms: START_MS, lease, leader, hosts, late: None, claimed: None, left: budget };
+        let mut world = World {
+            now_ms: START_MS,
+            promised_ms: START_MS,
+            lease,
+            leader,
+            hosts,
+            late: None,
+            claimed: None,
+            left: budget,
+        };
         let claim = match start {
             Start::Pair | Start::Three => Lease::claim_with_fallbacks,
             Start::Untimed | Start::Joining => Lease::claim,
@@ -249,8 +262,15 @@ impl Search {
         let Source::Peers(peers) = source else {
             let permit = match self.breaks(Broken::LeaderForgetsItsPromise) && side == 0 {
                 true => world.lease.permit().cloned(),
-                false => world.leader.answer(&world.lease, report, world.now_ms),
+                false => {
+                    let permit = world.leader.answer(&world.lease, &report.status, world.now_ms);
+                    world.leader.hear(&world.lease, report, world.now_ms);
+                    permit
+                }
             };
+            if permit.as_ref().zip(world.place(side)).is_some_and(|(permit, place)| permit.grants(place)) {
+                world.promised_ms = world.now_ms;
+            }
             return Vec::from_iter(permit.map(|permit| (None, permit)));
         };
         let replies = peers.iter().filter_map(|asked| {
@@ -349,8 +369,9 @@ impl Search {
     }
 
     fn elect(&self, world: &mut World) {
-        let since_ms = if self.breaks(Broken::NewLeaderHasNotPromised) { 0 } else { world.now_ms };
-        world.leader = Leader::continuing(&world.lease, since_ms).into();
+        let proven_ms = if self.breaks(Broken::NewLeaderHasNotPromised) { 0 } else { world.promised_ms };
+        world.leader = Leader::continuing(&world.lease, world.now_ms).into();
+        world.leader.backdate(world.now_ms, proven_ms);
         world
             .late
             .take_if(|late| matches!(late, Late::Request(_, Source::Leader, ..) | Late::Observation(_)));
@@ -428,6 +449,12 @@ impl Search {
             Disturbance::AskDeposedLeader(side) => {
                 let permit = self.backup.permit().filter(|_| self.breaks(Broken::DeposedLeaderRenews))?;
                 self.accept(world, side, self.request(world, side).0, permit.clone());
+            }
+            Disturbance::Notice(side) => {
+                let permit = world.lease.permit()?.clone();
+                if world.hosts[side].keeper.take_notice(&permit) || self.breaks(Broken::NoticeRenews) {
+                    self.accept(world, side, self.request(world, side).0, permit);
+                }
             }
             Disturbance::Restore => {
                 (world.lease, world.claimed) = (self.backup.clone(), None);
@@ -508,6 +535,7 @@ impl Model for Search {
                 LoseJournal,
                 ReplaceKeeper,
                 AskDeposedLeader,
+                Notice,
                 ChangeFitness,
                 RemoveSide,
                 ReplaceHost,
@@ -723,6 +751,7 @@ fn each_rule_is_needed() {
         (HandoverDoesNotWait, Pair, budget(0, 1, 0)),
         (TimerStartsWithTheAnswer, Pair, budget(1, 1, 1)),
         (DeposedLeaderRenews, Pair, budget(1, 1, 1)),
+        (NoticeRenews, Pair, budget(1, 1, 1)),
         (NewLeaderHasNotPromised, Pair, budget(1, 1, 1)),
         (RestartedKeeperHasNotPromised, Pair, budget(1, 1, 1)),
         (NoMargin, Pair, budget(0, 1, 1)),

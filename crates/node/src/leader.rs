@@ -16,6 +16,7 @@ pub(crate) mod keepers;
 mod maintenance;
 mod measurements;
 mod objectives;
+pub(crate) mod outdated;
 mod pace;
 mod pilot;
 mod poolers;

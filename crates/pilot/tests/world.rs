@@ -395,7 +395,11 @@ impl World {
             }
         }
         let lease = self.state.trusted_lease("shop").filter(|_| self.reaches_leader(side));
-        if let Some(permit) = lease.and_then(|lease| self.leader.answer(lease, report, now_ms)) {
+        let answer = lease.and_then(|lease| self.leader.answer(lease, &report.status, now_ms));
+        if let Some(lease) = lease {
+            self.leader.hear(lease, report, now_ms);
+        }
+        if let Some(permit) = answer {
             self.hosts[side].keeper.obey(permit, timer_ms, now_ms);
         }
         // A keeper asks again at once if its permit needs another timer.

@@ -12,6 +12,7 @@ use baton_lease::{
 };
 use baton_storage::log::random_id;
 
+use super::gaps::Gaps;
 use super::journal::{Files, Journal};
 use super::lapses::Lapses;
 use super::table::{SLOTS, Setting, TIMERS, Table};
@@ -56,6 +57,7 @@ pub(super) struct Side {
     /// When the keeper of each other region last answered.
     peers_ms: BTreeMap<String, u64>,
     pub(super) lapses: Lapses,
+    gaps: Gaps,
 }
 
 impl Side {
@@ -122,6 +124,7 @@ impl Side {
             answered_ms: [None; 2],
             peers_ms: BTreeMap::new(),
             lapses,
+            gaps: Gaps::default(),
         };
         // The file may lack the last renewals, so the kernel decides whether a lapse has begun.
         if side.table.is_open().unwrap_or(true) {
@@ -314,7 +317,7 @@ impl Side {
         host.missed = self.keeper.peers().map(|peer| peer.region.clone()).filter(is_missed).collect();
         host.misses_peer = !host.missed.is_empty();
         let mut report = self.keeper.report(host, now_ms());
-        report.lapses = self.lapses.report(now_ms());
+        (report.lapses, report.gaps) = (self.lapses.report(now_ms()), self.gaps.report(now_ms()));
         report
     }
 
@@ -344,6 +347,16 @@ impl Side {
         if matches!(source, Source::Leader) {
             self.lapses.note_leader();
         }
+        self.follow(permit, timer)?;
+        Ok(facts(self) != before)
+    }
+
+    /// Takes a permit that a coordinator has sent unasked.
+    pub(super) fn take_notice(&mut self, permit: Permit) -> anyhow::Result<()> {
+        if self.keeper.take_notice(&permit) { self.follow(permit, None) } else { Ok(()) }
+    }
+
+    fn follow(&mut self, permit: Permit, timer: Option<Timer>) -> anyhow::Result<()> {
         // A later request may have restarted the slot.
         let timer = timer.filter(|timer| self.timers[usize::from(timer.slot)] == Some(*timer));
         let is_new = self.keeper.permit() != Some(&permit);
@@ -352,6 +365,9 @@ impl Side {
         let gate = self.keeper.judge(&permit, timer.map(|timer| timer.lasts_ms), self.setting.0);
         if let Some(gate) = gate.filter(|_| !is_overtaken) {
             let setting = (gate, timer.filter(|_| gate == Gate::Timed).map(|timer| timer.slot));
+            if let Some(used) = self.timer().filter(|_| setting != self.setting) {
+                self.gaps.note_answer(used.began_ms, now_ms());
+            }
             // The timers of another permit may be longer, so they must stop counting.
             let is_renewal = !is_new && self.setting.0 == Gate::Timed && self.left_ms() != Some(0);
             if is_renewal && setting.1.is_some_and(|slot| self.table.choose(slot)) {
@@ -363,7 +379,7 @@ impl Side {
                 self.keeper.adopt(permit);
             }
         }
-        Ok(facts(self) != before)
+        Ok(())
     }
 
     fn store(&mut self, journal: Journal) -> io::Result<()> {

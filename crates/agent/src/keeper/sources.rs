@@ -127,7 +127,7 @@ impl Sources {
         address: &str,
         secure: impl Fn(Tls, &Endpoint) -> Option<Channel>,
     ) -> Option<Arc<Link>> {
-        // After a cut, TCP would wait ever longer before it tries the old connection again.
+        // The pings find a connection whose answers no longer arrive.
         let to = endpoint(address)
             .ok()?
             .http2_keep_alive_interval(2 * RENEW_INTERVAL)
@@ -217,7 +217,15 @@ async fn watch(
         };
         match answer {
             Ok(response) => {
-                numbers = response.into_inner().numbers;
+                let response = response.into_inner();
+                for (service, text) in &response.permits {
+                    if let Ok(permit) = serde_json::from_str(text)
+                        && let Some(side) = shared.sides().get_mut(service)
+                    {
+                        log_failure(service, side.take_notice(permit));
+                    }
+                }
+                numbers = response.numbers;
                 shared.news.notify_one();
             }
             Err(_) => sleep(RENEW_INTERVAL).await,

@@ -1,11 +1,13 @@
 //! The coordinator's end of the requests of keepers.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use baton_api::leases_client::LeasesClient;
 use baton_api::leases_server::Leases;
 use baton_api::{RenewLeasesRequest, RenewLeasesResponse, WatchLeasesRequest, WatchLeasesResponse};
+use baton_engine::State;
 use baton_identity::accept::Caller;
 use baton_identity::name::{Name, VerifiedIdentity};
 use baton_lease::{Lease, Report};
@@ -50,6 +52,9 @@ impl LeasesService {
         let reports =
             request.reports.iter().map(|(service, text)| Ok((service, read_report(&caller, text)?)));
         let reports: Vec<_> = reports.collect::<Result<_, Status>>()?;
+        if let Some(term) = self.leader_term.borrow().clone() {
+            reports.iter().for_each(|(service, report)| keepers::hear(&term, service, report.clone()));
+        }
         let is_confirmed = self.leader_term.borrow().is_some() && self.cluster.linearize().await.is_ok();
         let Some(term) = self.leader_term.borrow().clone().filter(|_| is_confirmed) else {
             return Ok(Response::new(self.forward(request).await.unwrap_or(response)));
@@ -59,7 +64,10 @@ impl LeasesService {
             .as_ref()
             .and_then(|region| keepers::news_of_sides(&term, region, request.sides_digest));
         response.permits.extend(reports.into_iter().filter_map(|(service, report)| {
-            Some((service.clone(), serde_json::to_string(&keepers::answer(&term, service, report)?).ok()?))
+            Some((
+                service.clone(),
+                serde_json::to_string(&keepers::answer(&term, service, &report.status)?).ok()?,
+            ))
         }));
         Ok(Response::new(response))
     }
@@ -85,7 +93,8 @@ impl LeasesService {
                 known.services.iter().map(|name| state.trusted_lease(name).map_or(0, Lease::number)).collect()
             });
             if numbers != known.numbers {
-                return Ok(Response::new(WatchLeasesResponse { numbers }));
+                let permits = self.cluster.read(|state| changed_permits(state, &known));
+                return Ok(Response::new(WatchLeasesResponse { numbers, permits }));
             }
             // Each entry of the log would otherwise be compared with all services of all keepers.
             tokio::time::sleep(REST_PER_SERVICE * u32::try_from(numbers.len().min(MAX_RESTS)).unwrap_or(0))
@@ -93,6 +102,15 @@ impl LeasesService {
             applied.changed().await.map_err(|_| Status::unavailable("the coordinator is stopping"))?;
         }
     }
+}
+
+/// A keeper that has just begun to watch gets none, because it asks for all of them anyway.
+fn changed_permits(state: &State, known: &WatchLeasesRequest) -> BTreeMap<String, String> {
+    let changed = known.services.iter().zip(&known.numbers).filter_map(|(name, number)| {
+        let permit = state.trusted_lease(name)?.permit().filter(|permit| permit.number > *number)?;
+        Some((name.clone(), serde_json::to_string(permit).ok()?))
+    });
+    changed.collect()
 }
 
 /// A coordinator that forwards a report has checked its sender.

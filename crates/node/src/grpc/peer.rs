@@ -193,6 +193,7 @@ impl PeerService {
                 frame.from, sender.address
             ))
         })?;
+        self.cluster.note_confirmation(vote.term);
         let raft = self.cluster.raft();
         let response = raft.install_full_snapshot(convert::vote(vote), snapshot).await;
         let vote = convert::vote_record(&response.map_err(stopped)?.vote);

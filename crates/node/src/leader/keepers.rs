@@ -1,19 +1,23 @@
 //! Answers the keepers of services, and writes to the log what changes about them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::pin::pin;
 use std::sync::Mutex;
 use std::time::Duration;
 
 use baton_api::{LeasedSide, LeasedSides};
+use baton_engine::clients::{ClientNews, RenewalGap};
 use baton_engine::{Command, Stamp, State};
-use baton_lease::{Leader, Permit, RENEW_INTERVAL_MS, Report, Status};
+use baton_lease::{Leader, Lease, Observation, Permit, Ports, Progress, RENEW_INTERVAL_MS, Report, Status};
 use baton_plan::finding;
-use futures::future::join_all;
+use futures::StreamExt as _;
+use futures::stream::FuturesUnordered;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::clock::wall_ms;
+use crate::leader::outdated::SideName;
 use crate::leader::pace::Pace;
 use crate::leader::propose::RETRY_INTERVAL;
 use crate::leader::term::LeaderTerm;
@@ -41,23 +45,36 @@ pub(super) struct Keepers {
     news: Notify,
 }
 
-/// The permit of a service. The caller has made a linearizable read since the request came.
-pub(crate) fn answer(term: &LeaderTerm, service: &str, report: Report) -> Option<Permit> {
+fn with_leader<T>(
+    term: &LeaderTerm,
+    service: &str,
+    act: impl FnOnce(&State, &Lease, &mut Leader, u64) -> T,
+) -> Option<T> {
     let mut leaders = lock_in_place(&term.keepers.leaders);
     term.cluster.read(|state| {
         let (lease, now_ms) = (state.trusted_lease(service)?, term.clock.now().time_ms);
-        // Its report would hide the new host's keeper. It still needs the permit that closes the old server.
+        let leader = leaders.entry(service.to_owned()).or_insert_with(|| Leader::continuing(lease, now_ms));
+        Some(act(state, lease, leader, now_ms))
+    })
+}
+
+/// Notes the report of a keeper, before any quorum has been asked.
+pub(crate) fn hear(term: &LeaderTerm, service: &str, report: Report) {
+    with_leader(term, service, |state, lease, leader, now_ms| {
+        // Its report would hide the new host's keeper. It still gets the permit that closes the old server.
         if state.is_former_keeper(service, &report.status.keeper) {
-            return lease.permit().cloned();
+            return;
         }
         if !lease.seen().keepers.iter().flatten().any(|known| *known == report.status) {
             term.keepers.news.notify_one();
         }
-        leaders
-            .entry(service.to_owned())
-            .or_insert_with(|| Leader::continuing(lease, now_ms))
-            .answer(lease, report, now_ms)
-    })
+        leader.hear(lease, report, now_ms);
+    });
+}
+
+/// The permit of a service. The caller has made a linearizable read since the request came.
+pub(crate) fn answer(term: &LeaderTerm, service: &str, status: &Status) -> Option<Permit> {
+    with_leader(term, service, |_, lease, leader, now_ms| leader.answer(lease, status, now_ms))?
 }
 
 /// The sides in a region that need a keeper. Each keeper there picks those of its own host.
@@ -108,22 +125,119 @@ pub(crate) async fn await_reports(
 
 /// Records each change while this coordinator leads.
 pub(super) async fn follow(term: &LeaderTerm) {
-    let mut pace = Pace::default();
-    loop {
-        let proposals =
-            join_all(pace.run(|| changes(term)).into_iter().map(|command| term.proposer.propose(command)));
-        let (results, ()) =
-            tokio::join!(proposals, sleep(pace.rest(REST_FACTOR, Duration::ZERO, MAX_POLL_INTERVAL)));
-        if results.iter().any(Result::is_err) {
-            sleep(RETRY_INTERVAL).await;
+    tokio::join!(backdate(term), record_changes(term));
+}
+
+/// Lets the wait for each lease begin when the last leader had a quorum. The holders keep half a lease to find this one.
+async fn backdate(term: &LeaderTerm) {
+    let began_ms = {
+        let (mut leaders, now_ms) = (lock_in_place(&term.keepers.leaders), term.clock.now().time_ms);
+        term.cluster.read(|state| {
+            for (name, lease) in state.leases() {
+                leaders.entry(name.to_owned()).or_insert_with(|| Leader::continuing(lease, now_ms));
+            }
+        });
+        if leaders.is_empty() {
+            return;
         }
-        let _ =
-            timeout(pace.rest(IDLE_FACTOR, POLL_INTERVAL, MAX_POLL_INTERVAL), term.keepers.news.notified())
-                .await;
+        now_ms
+    };
+    let Some(quorum) = term.cluster.prove_last_quorum(term.number).await else { return };
+    let mut leaders = lock_in_place(&term.keepers.leaders);
+    let silence_ms = u64::try_from(quorum.elapsed().as_millis()).unwrap_or(0);
+    let quorum_ms = term.clock.now().time_ms.saturating_sub(silence_ms);
+    term.cluster.read(|state| {
+        for (name, leader) in leaders.iter_mut() {
+            let timer_ms = state.trusted_lease(name).and_then(Lease::timer_ms).unwrap_or(0);
+            leader.backdate(began_ms, quorum_ms.max(began_ms.saturating_sub(timer_ms / 2)));
+        }
+    });
+}
+
+/// A confirmation does not wait for the entry before it, because the quorum may be far away.
+async fn record_changes(term: &LeaderTerm) {
+    let (mut pace, mut pending, mut proposals) =
+        (Pace::default(), Pending::default(), FuturesUnordered::new());
+    loop {
+        let commands = pace.run(|| changes(term, &pending));
+        commands.iter().for_each(|command| pending.insert(command));
+        proposals.extend(commands.into_iter().map(|command| propose(term, command)));
+        let mut pause = pin!(async {
+            sleep(pace.rest(REST_FACTOR, Duration::ZERO, MAX_POLL_INTERVAL)).await;
+            let idle = pace.rest(IDLE_FACTOR, POLL_INTERVAL, MAX_POLL_INTERVAL);
+            let _ = timeout(idle, term.keepers.news.notified()).await;
+        });
+        loop {
+            tokio::select! {
+                () = &mut pause => break,
+                Some(command) = proposals.next() => pending.remove(&command),
+            }
+        }
     }
 }
 
-fn changes(term: &LeaderTerm) -> Vec<Command> {
+/// What is on its way to the quorum, by service.
+#[derive(Default)]
+struct Pending {
+    observations: BTreeMap<String, Box<Observation>>,
+    missed_renewals: BTreeSet<String>,
+}
+
+impl Pending {
+    fn insert(&mut self, command: &Command) {
+        match command {
+            Command::ObserveLease { service, seen, .. } => {
+                _ = self.observations.insert(service.clone(), seen.clone())
+            }
+            Command::RecordClients { service, .. } => _ = self.missed_renewals.insert(service.clone()),
+            _ => {}
+        }
+    }
+
+    fn remove(&mut self, command: &Command) {
+        match command {
+            Command::ObserveLease { service, seen, .. } if self.observations.get(service) == Some(seen) => {
+                self.observations.remove(service);
+            }
+            Command::RecordClients { service, .. } => _ = self.missed_renewals.remove(service),
+            _ => {}
+        }
+    }
+
+    /// The engine ignores an observation of another permit, and one that has only a new number says nothing.
+    fn is_news(&self, name: &str, lease: &Lease, seen: &Observation) -> bool {
+        let pending = self.observations.get(name).filter(|own| own.number == seen.number);
+        let mut known = pending.map_or(lease.seen(), |own| own).clone();
+        known.number = seen.number;
+        *seen != known
+    }
+}
+
+/// Returns the command when it may be proposed again.
+async fn propose(term: &LeaderTerm, command: Command) -> Command {
+    let outdated = match &command {
+        Command::ObserveLease { service, seen, .. } => {
+            term.cluster.read(|state| outdated_sides(state, service, seen))
+        }
+        _ => None,
+    };
+    if term.propose_and_ask(command.clone(), outdated.unwrap_or_default()).await.is_err() {
+        sleep(RETRY_INTERVAL).await;
+    }
+    command
+}
+
+/// All sides of a managed service, if this observation completes a fence, or shows that the primary is gone.
+fn outdated_sides(state: &State, name: &str, seen: &Observation) -> Option<Vec<SideName>> {
+    let lease = state.managed(name, state.stamp)?.lease?;
+    let (holder, mut next) = (lease.permit()?.holder, lease.clone());
+    next.observe(seen.clone(), 0, state.stamp.time_ms);
+    let signs = |lease: &Lease| [lease.ending(holder) == Progress::Done, lease.health(holder) == Ports::Down];
+    let is_news = signs(&next).into_iter().zip(signs(lease)).any(|(then, now)| then && !now);
+    is_news.then(|| lease.regions().iter().map(|region| (name.to_owned(), region.clone())).collect())
+}
+
+fn changes(term: &LeaderTerm, pending: &Pending) -> Vec<Command> {
     let mut leaders = lock_in_place(&term.keepers.leaders);
     // Without a quorum it answers no keeper, so their silence would mean nothing.
     if !term.cluster.is_followed(QUORUM_TIMEOUT) {
@@ -153,25 +267,28 @@ fn changes(term: &LeaderTerm) -> Vec<Command> {
             if !state.rules().heeds_keeper_problems() {
                 seen.keepers.iter_mut().flatten().for_each(Status::drop_problems);
             }
-            (seen != *lease.seen()).then(|| Command::ObserveLease {
+            pending.is_news(name, lease, &seen).then(|| Command::ObserveLease {
                 service: name.to_owned(),
                 seen: Box::new(seen),
                 closed_for_ms,
             })
         });
         let changes = Vec::from_iter(changes);
-        let lapses = leaders.iter().filter_map(|(name, leader)| lapse(state, name, leader, term.clock.now()));
-        changes.into_iter().chain(lapses).collect()
+        let missed = leaders
+            .iter()
+            .filter(|(name, _)| !pending.missed_renewals.contains(*name))
+            .filter_map(|(name, leader)| missed_renewals(state, name, leader, term.clock.now()));
+        changes.into_iter().chain(missed).collect()
     })
 }
 
-fn lapse(state: &State, name: &str, leader: &Leader, now: Stamp) -> Option<Command> {
+fn missed_renewals(state: &State, name: &str, leader: &Leader, now: Stamp) -> Option<Command> {
+    let clients = state.service(name).filter(|_| state.rules().watches_clients())?.1.clients();
+    let mut gaps = leader.gaps(now.time_ms).filter(|_| state.rules().records_renewal_gaps()).map(|gap| {
+        RenewalGap { lasted_ms: gap.lasted_ms, ended_wall_ms: now.earlier_by(gap.ago_ms).wall_ms }
+    });
+    let lapse = leader.lapses(now.time_ms).find_map(|lapse| baton_pilot::lapse_news(state, name, lapse, now));
     let news =
-        leader.lapses(now.time_ms).find_map(|lapse| baton_pilot::lapse_news(state, name, lapse, now))?;
-    let revision = state.service(name)?.1.clients().revision;
-    state.rules().watches_clients().then(|| Command::RecordClients {
-        service: name.to_owned(),
-        revision,
-        news,
-    })
+        lapse.or_else(|| gaps.find(|gap| clients.renewal_gaps.lacks(*gap)).map(ClientNews::RenewalGap))?;
+    Some(Command::RecordClients { service: name.to_owned(), revision: clients.revision, news })
 }

@@ -70,7 +70,11 @@ pub(super) async fn follow(term: &Arc<LeaderTerm>) {
         let factor = if urgent > 0 { URGENT_REST_FACTOR } else { REST_FACTOR };
         let shortest = if names.is_empty() { RETRY_INTERVAL } else { MIN_ROUND_INTERVAL };
         sleep(pace.rest(factor, shortest, MAX_REST)).await;
-        let _ = timeout(ROUND_INTERVAL, applied.changed()).await;
+        tokio::select! {
+            _ = timeout(ROUND_INTERVAL, applied.changed()) => {}
+            // A question must be later than the entry, by the clock's whole milliseconds.
+            () = term.outdated.news.notified() => sleep(Duration::from_millis(1)).await,
+        }
     }
 }
 
@@ -79,7 +83,7 @@ fn attend(term: &Arc<LeaderTerm>, name: &str, now: Stamp, tasks: &mut Tasks) -> 
     let (questions, transfer, orders, steering, is_urgent) = term.cluster.read(|state| {
         let record = state.service(name).and_then(|(_, record)| record.managed());
         (
-            due_questions(state, name, now),
+            due_questions(state, &term.outdated, name, now),
             baton_pilot::due_transfer(state, name, now),
             pooler_orders(state, name, now),
             decide(state, name, now),

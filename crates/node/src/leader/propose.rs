@@ -3,13 +3,13 @@
 
 use std::time::Duration;
 
-use baton_engine::{Answer, Batch, Command, Rejection, Reply};
+use baton_engine::{Answer, Batch, Command, Rejection, Reply, Stamp};
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep_until};
 use tracing::field::Empty;
-use tracing::{Instrument as _, debug_span};
+use tracing::{Instrument as _, Level, debug_span};
 
 use crate::budget::count_within;
 use crate::clock::Clock;
@@ -44,12 +44,13 @@ pub(crate) enum ProposeError {
 }
 
 /// The index of a command's log entry, and what the engine answered.
-type Proposed = Result<(u64, Answer), ProposeError>;
+pub(crate) type Proposed = Result<(u64, Answer), ProposeError>;
 
 struct Proposal {
     command: Command,
     bytes: usize,
     reply: oneshot::Sender<Proposed>,
+    stamped: Option<oneshot::Sender<Stamp>>,
 }
 
 /// Puts commands into the log on behalf of one leader term.
@@ -79,8 +80,27 @@ impl Proposer {
 
     /// Proposes a command whose size [`Command::check_size`] has returned.
     pub(crate) async fn propose_measured(&self, command: Command, bytes: usize) -> Proposed {
+        self.send(command, bytes, None).await
+    }
+
+    /// As [`Proposer::propose`], and tells the time of the entry as soon as that is on its way to the quorum.
+    pub(super) async fn propose_stamped(
+        &self,
+        command: Command,
+        stamped: oneshot::Sender<Stamp>,
+    ) -> Proposed {
+        let bytes = command.check_size().map_err(ProposeError::Rejected)?;
+        self.send(command, bytes, Some(stamped)).await
+    }
+
+    async fn send(
+        &self,
+        command: Command,
+        bytes: usize,
+        stamped: Option<oneshot::Sender<Stamp>>,
+    ) -> Proposed {
         let (reply, answer) = oneshot::channel();
-        let sent = self.proposals.send(Proposal { command, bytes, reply }).await;
+        let sent = self.proposals.send(Proposal { command, bytes, reply, stamped }).await;
         sent.map_err(|_| ProposeError::NotLeader)?;
         answer.await.unwrap_or(Err(ProposeError::NotLeader))
     }
@@ -114,14 +134,22 @@ async fn propose_all(cluster: Cluster, clock: Clock, term: u64, mut waiting: mps
         }
         next = Instant::now() + BATCH_WINDOW;
         let fitting = count_within(MAX_BATCH_BYTES, proposals.iter().map(|proposal| proposal.bytes));
+        let stamp = clock.now();
+        for stamped in proposals[..fitting].iter_mut().filter_map(|proposal| proposal.stamped.take()) {
+            let _ = stamped.send(stamp);
+        }
         let (commands, callers) = proposals.drain(..fitting).map(|p| (p.command, p.reply)).unzip();
-        in_flight.push(write_and_reply(&cluster, Batch { stamp: clock.now(), term, commands }, callers));
+        in_flight.push(write_and_reply(&cluster, Batch { stamp, term, commands }, callers));
     }
     while in_flight.next().await.is_some() {}
 }
 
 async fn write_and_reply(cluster: &Cluster, batch: Batch, callers: Vec<oneshot::Sender<Proposed>>) {
+    let summary = tracing::enabled!(Level::DEBUG)
+        .then(|| Vec::from_iter(batch.commands.iter().map(|command| format!("{command:?}"))).join("; "));
+    let began = Instant::now();
     let written = write(cluster, batch).await;
+    tracing::debug!(took = ?began.elapsed(), commands = summary, "has written");
     for (position, caller) in callers.into_iter().enumerate() {
         // A caller that has gone away needs no answer.
         let _ = caller.send(answer_to(&written, position));

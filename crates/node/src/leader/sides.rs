@@ -17,6 +17,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::leader::clients::login_query;
 use crate::leader::keepers::await_reports;
+use crate::leader::outdated::Outdated;
 use crate::leader::questions::Lane;
 use crate::leader::term::LeaderTerm;
 
@@ -35,18 +36,17 @@ pub(super) struct SideQuestion {
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Topic {
-    /// A `release` that is due comes first. An earlier `status` would undo it, so the two must not overlap.
-    Status,
+    /// A `release` that is due comes first. The time at which the side was last outdated lets no earlier question hold it up.
+    Status(u64),
     Findings,
     /// Of the attempt with this token.
     Progress(u64),
 }
 
-pub(super) fn due_questions(state: &State, name: &str, now: Stamp) -> Vec<SideQuestion> {
+pub(super) fn due_questions(state: &State, outdated: &Outdated, name: &str, now: Stamp) -> Vec<SideQuestion> {
     let Some(service) = state.managed(name, now) else { return Vec::new() };
-    let mut due = Vec::from_iter(
-        baton_pilot::due_sides(state, name, now).into_iter().map(|region| (region, Topic::Status)),
-    );
+    let sides = outdated.take_due(&service, &baton_pilot::due_sides(state, name, now));
+    let mut due = Vec::from_iter(sides.into_iter().map(|(region, ms)| (region, Topic::Status(ms))));
     due.extend(
         baton_pilot::due_examinations(state, name, now).into_iter().map(|region| (region, Topic::Findings)),
     );
@@ -65,7 +65,7 @@ impl SideQuestion {
     /// `None` if the agent has not answered. The pilot notices that by the age of the last answer.
     pub(super) async fn ask(&self, term: &LeaderTerm) -> Option<()> {
         let command = match self.topic {
-            Topic::Status => {
+            Topic::Status(_) => {
                 self.release(term).await;
                 self.status(term).await?
             }
@@ -143,8 +143,9 @@ impl SideQuestion {
             let (lease, place) =
                 service.lease_of(&self.region).filter(|_| !service.is_released(&self.region))?;
             let side = service.file.side(&self.region)?;
-            (lease.has_confirmed(place) && !findings[at].is_accepted(|name| side.value(name)))
-                .then_some(())?;
+            if !lease.has_confirmed(place) || findings[at].is_accepted(|name| side.value(name)) {
+                return None;
+            }
             self.query(service, service.file.guard.as_ref()?, &[])
         })?;
         match outputs(term.questions.query(Lane::Measurement, &self.agent, &query).await.ok()?) {
@@ -208,7 +209,7 @@ impl SideQuestion {
         })
     }
 
-    /// The canary goes only to the writer, so nothing else shows whether clients could use a copy.
+    /// The canary goes only to the primary, so nothing else shows whether clients could use a copy.
     async fn try_login(&self, term: &LeaderTerm) -> Option<Finding> {
         let (sender, query) =
             term.cluster.read(|state| login_query(term, state, &self.service, &self.region))?;

@@ -16,6 +16,7 @@ use crate::config::Config;
 use crate::leader::canaries::Canaries;
 use crate::leader::keepers::Keepers;
 use crate::leader::measurements::Measurements;
+use crate::leader::outdated::Outdated;
 use crate::leader::propose::{ProposeError, Proposer, RETRY_INTERVAL};
 use crate::leader::questions::Questions;
 use crate::leader::readiness::Checker;
@@ -54,6 +55,7 @@ pub(crate) struct LeaderTerm {
     pub(crate) room: Room,
     pub(crate) routes: watch::Sender<Routes>,
     pub(super) keepers: Keepers,
+    pub(super) outdated: Outdated,
     pub(crate) canaries: Canaries,
     pub(crate) remains: Remains,
 }
@@ -92,6 +94,7 @@ impl LeaderTerm {
             room: Room::default(),
             routes: watch::Sender::new(cluster.read(Routes::of)),
             keepers: Keepers::default(),
+            outdated: Outdated::default(),
             canaries: Canaries::default(),
             remains: Remains::default(),
         }

@@ -14,6 +14,7 @@ use openraft::errors::{ClientWriteError, ForwardToLeader, LinearizableReadError,
 use openraft::{Instant, RaftMetrics, ReadPolicy};
 use tokio::sync::watch;
 
+use super::election::earlier_leaders::Confirmations;
 use super::election::first_vote::FirstVote;
 use super::election::leader_watch::LeaderWatch;
 use super::election::peer_memory::PeerMemoryStore;
@@ -60,6 +61,7 @@ pub(super) struct Inner {
     /// What this member waits for before it belongs to a cluster.
     pub(super) waits_for: Mutex<Option<String>>,
     pub(super) leader_watch: LeaderWatch,
+    pub(super) confirmations: Mutex<Confirmations>,
     /// Which other regions it hears.
     pub(super) contacts: Mutex<ContactTable>,
     /// Held while the members are being changed.
@@ -137,6 +139,8 @@ impl Cluster {
         let read = async {
             // Before its first commit, a leader also counts answers that it has derived from votes (`network/log_ends`).
             self.wait_for_first_commit().await;
+            let term = self.0.leadership.borrow().term;
+            self.note_confirmation(term);
             self.0.raft.ensure_linearizable(ReadPolicy::ReadIndex).await
         };
         match tokio::time::timeout(READ_TIMEOUT, read).await {

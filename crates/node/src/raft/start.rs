@@ -14,6 +14,7 @@ use openraft::SnapshotPolicy;
 use super::archive::RunArchive;
 use super::archive::repair::RepairSources;
 use super::cluster::{Cluster, Inner};
+use super::election::earlier_leaders::Confirmations;
 use super::election::first_vote::FirstVote;
 use super::election::leader_watch::LeaderWatch;
 use super::election::peer_memory::{PeerMemory, PeerMemoryStore};
@@ -68,6 +69,7 @@ impl Cluster {
         let cluster = Self(Arc::new(Inner {
             contacts: Mutex::new(ContactTable::new(&config.region)),
             leader_watch: LeaderWatch::new(&config),
+            confirmations: Mutex::new(Confirmations::new(tokio::time::Instant::now())),
             config,
             identity,
             raft,

@@ -64,6 +64,7 @@ impl Cluster {
             applied: metrics.last_applied.map_or(0, |last| last.index),
             remembered: None,
             cannot_call_back: false,
+            earlier_silence: Some(self.earlier_silence()),
             retired: self.removed_ids().into_iter().collect(),
             running_ms: u64::try_from(self.uptime().as_millis()).unwrap_or(u64::MAX),
             release: baton_api::RELEASE.to_owned(),

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use baton_api as api;
 use baton_api::to_agent;
-use baton_engine::{Command, Rejection};
+use baton_engine::{Command, Rejection, State};
+use baton_plan::managed::Job;
 use baton_storage::sabotage;
 use baton_storage::sabotage::Bug;
 
@@ -12,6 +13,7 @@ use super::session::{Session, send};
 use crate::grpc::convert;
 use crate::grpc::message_limits::shorten_report;
 use crate::leader::drills::hold_report;
+use crate::leader::outdated::SideName;
 use crate::leader::propose::ProposeError;
 use crate::leader::successors::await_successors;
 use crate::tasks::spawn;
@@ -78,7 +80,8 @@ impl Session {
             if let Some(key) = &key {
                 hold_report(&term, &key.run).await;
             }
-            match term.proposer.propose(command).await {
+            let side = key.as_ref().and_then(|key| term.cluster.read(|state| side_of(state, key)));
+            match term.propose_and_ask(command, Vec::from_iter(side)).await {
                 _ if dropped => {}
                 Ok(_) => {}
                 // A report of a run that this cluster never had, or with names that it never gave, can only be dropped.
@@ -102,4 +105,12 @@ impl Session {
             begun.is_some_and(|begun| now_ms.saturating_sub(begun.stamp.time_ms) > LATE_MS)
         })
     }
+}
+
+/// The side of a managed service that an attempt may have changed.
+fn side_of(state: &State, key: &api::AttemptKey) -> Option<SideName> {
+    let (name, _) = Job::of_plan(&state.runs.get(&key.run)?.plan)?;
+    let mut sides = state.service(name)?.1.managed()?.sides.iter();
+    let (region, _) = sides.find(|(_, side)| side.attempts.contains_key(&key.token))?;
+    Some((name.to_owned(), region.clone()))
 }

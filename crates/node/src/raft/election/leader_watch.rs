@@ -123,6 +123,7 @@ async fn has_ended(client: Option<PeerClient<Channel>>, watched: Instant) -> boo
 impl Cluster {
     /// Notes a message of the leader of this term.
     pub(crate) fn record_leader_message(&self, term: u64) {
+        self.note_confirmation(term);
         if term >= self.0.leadership.borrow().term {
             *lock(&self.0.leader_watch.heard) = Some(Instant::now());
         }
