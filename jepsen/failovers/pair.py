@@ -140,9 +140,9 @@ class Baton(Pair[S]):
         Moment.REBUILDING: [("agent-east", "starts.*shop-follow")],
     }
 
-    def __init__(self, kind: Callable[..., S], world: World, layout: Layout = PAIR, is_synchronous: bool = False) -> None:
+    def __init__(self, kind: Callable[..., S], world: World, layout: Layout = PAIR, is_synchronous: bool = False, **spec: object) -> None:
         super().__init__(world, layout, kind)
-        self.is_synchronous = is_synchronous
+        self.is_synchronous, self.spec = is_synchronous, spec
         self.begin()
         self.cluster = Cluster(world, "wan" if layout.is_far else "regional", places=layout.coordinators, regions=layout.agents)
         for side, server in self.databases.items():
@@ -155,7 +155,7 @@ class Baton(Pair[S]):
 
     def register(self) -> None:
         servers = list(self.databases.values())
-        self.cluster.apply("Service", "shop", **servers[0].service(servers, self.is_synchronous))
+        self.cluster.apply("Service", "shop", **servers[0].service(servers, self.is_synchronous), **self.spec)
 
     def roles(self, region: str) -> list[str]:
         places = {"coordinator": self.layout.coordinators, "keeper": self.layout.sides, "agent": self.layout.agents, "database": self.layout.sides}
@@ -298,6 +298,7 @@ PATRONI_NEEDS = [*postgres.NEEDS, "patroni", "etcd"]
 SYSTEMS = {
     "baton": System(partial(Baton, Postgres), postgres.NEEDS),
     "baton-sync": System(partial(Baton, Postgres, is_synchronous=True), postgres.NEEDS),
+    "baton-lease-20": System(partial(Baton, Postgres, lease={"lasts": "20s"}), postgres.NEEDS),
     "baton-tls": System(partial(Baton, postgres.SecuredPostgres), postgres.NEEDS),
     "baton-redis-tls": System(partial(Baton, redis.SecuredRedis), redis.NEEDS),
     "baton-redis": System(partial(Baton, Redis), redis.NEEDS),

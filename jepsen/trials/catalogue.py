@@ -4,6 +4,7 @@ from lab.world import World
 from trials import (
     clients,
     copies,
+    distance,
     drills,
     failover,
     fallbacks,
@@ -37,7 +38,7 @@ from trials import (
 )
 from trials.trial import Trial
 
-MODULES = [managed, postgres, rebuilds, stewardship, sides, redis, mysql, rescue, fallbacks, upgrade, joined_upgrade, traffic, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, setup, takeover, routine, routing, sentinel, keepers, mysql_example, patroni, copies, losses, readiness, faults, predictions]
+MODULES = [managed, postgres, rebuilds, stewardship, sides, redis, mysql, rescue, fallbacks, distance, upgrade, joined_upgrade, traffic, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, setup, takeover, routine, routing, sentinel, keepers, mysql_example, patroni, copies, losses, readiness, faults, predictions]
 TRIALS: dict[str, Trial] = {name: trial for module in MODULES for name, trial in module.group.trials.items()}
 
 
