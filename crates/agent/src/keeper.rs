@@ -52,7 +52,8 @@ use crate::data_dir::DataDir;
 const RENEW_INTERVAL: Duration = Duration::from_millis(RENEW_INTERVAL_MS);
 /// News that come together cause one request.
 const MIN_RENEW_INTERVAL: Duration = Duration::from_millis(10);
-const HANDOVER_TIMEOUT: Duration = Duration::from_secs(3);
+/// Baton waits three seconds for a server that has stopped together with its agent, and then needs some round trips.
+const HANDOVER_TIMEOUT: Duration = Duration::from_secs(6);
 /// The time in which a request reaches the leader.
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_millis(300);
 const LISTENER_INTERVAL: Duration = Duration::from_millis(100);

@@ -114,14 +114,15 @@ impl Keeper {
         needed.iter().all(|side| permit.keepers.get(side).is_some_and(has_answered))
     }
 
-    /// Takes a newer permit that it has not asked for. True if that counts like an answer, which only a revocation does.
+    /// Takes a newer permit that it has not asked for. True if that counts like an answer, which it does if it closes this side or revokes.
     /// Any other tells it which timer to start before its next request.
     pub fn take_notice(&mut self, permit: &Permit) -> bool {
         let is_newer = self.permit.as_ref().is_some_and(|own| own.number < permit.number);
         if is_newer {
             self.timer_ms = self.timer_ms.or(timer_for(permit, &self.id));
         }
-        is_newer && permit.grant == Grant::Revoked
+        let is_closing = permit.side_of(&self.id).is_some_and(|side| !permit.opens(side));
+        is_newer && (is_closing || permit.grant == Grant::Revoked)
     }
 
     /// The gate that an answer calls for, unless the answer is ignored. `timer_ms` is the length of the request's timer.

@@ -52,7 +52,8 @@ impl LeasesService {
         let reports =
             request.reports.iter().map(|(service, text)| Ok((service, read_report(&caller, text)?)));
         let reports: Vec<_> = reports.collect::<Result<_, Status>>()?;
-        if let Some(term) = self.leader_term.borrow().clone() {
+        let term = self.leader_term.borrow().clone();
+        if let Some(term) = term {
             reports.iter().for_each(|(service, report)| keepers::hear(&term, service, report.clone()));
         }
         let is_confirmed = self.leader_term.borrow().is_some() && self.cluster.linearize().await.is_ok();
