@@ -1,8 +1,8 @@
-"""The host of a new primary loses power at its first write, before another side has followed it."""
+"""A new primary loses its host or only its server, before another side has followed it."""
 
 import shutil
 from collections.abc import Callable
-from typing import Self
+from typing import Any, Self
 
 from lab import mysql, postgres, redis
 from lab.client import Client
@@ -11,6 +11,8 @@ from lab.server import Server, require_same_rows
 from lab.system import wait_for
 from lab.world import REGIONS, World
 from trials.managed import ARCHIVE
+from trials.rescue import manage
+from trials.store import Store
 from trials.trial import Group
 
 group = Group("fallbacks", [], lambda world: world)
@@ -68,6 +70,34 @@ def shared_archive(world: World) -> None:
     wait_for("the newest segment in the archive", (ARCHIVE / segment).exists)
 
 
+def rescue_new_primary(store: Store[Any]) -> None:
+    """Only the disk of west has its writes."""
+    manage(store)
+    store.world.spawn("mover", "outside", *store.cluster.command, "service", "move", "shop", "--to", "west")
+    client = Client(store.world, [store.west], interval_s=0.005)
+    wait_for("a write in west", lambda: client.writes, interval_s=0.002)
+    store.world.stall("west", store.west.port, ["east"])
+    wait_for("the end of the move", lambda: store.world.processes["mover", "outside"].poll() == 0, interval_s=0.02)
+    store.west.write_bulk(20)
+    client.await_writes(10)
+    store.west.spoil()
+    wait_for("writes in east", lambda: store.client.side() == "east")
+    store.world.unstall()
+    assert not client.lost(store.east) and not store.client.lost(store.east)
+    outage = wait_for("the receipt", lambda: next((one for one in store.show()["outages"] if one["rescued_bytes"]), None))
+    assert outage["announced_loss_ms"] == 0, outage
+    store.west.mend()
+    store.require_all_rows()
+
+
+@group.trial(needs=tuple(postgres.NEEDS))
+def rescued_beside_an_archive(world: World) -> None:
+    postgres.make_folder(ARCHIVE)
+    rescue_new_primary(Store(world, ArchivingPostgres))
+
+
+group.add("rescued-postgres", lambda world: rescue_new_primary(Store(world, postgres.Postgres)), needs=tuple(postgres.NEEDS))
+group.add("rescued-mysql", lambda world: rescue_new_primary(Store(world, mysql.MySql)), needs=tuple(mysql.NEEDS))
 group.add("three-sides", lambda world: lose_new_primary(world, [postgres.Postgres(region) for region in REGIONS]), needs=tuple(postgres.NEEDS))
 group.add("redis", lambda world: lose_new_primary(world, [redis.Redis(region) for region in REGIONS[:2]]), needs=tuple(redis.NEEDS))
 group.add("mysql", lambda world: lose_new_primary(world, [mysql.MySql(region) for region in REGIONS[:2]]), needs=tuple(mysql.NEEDS))

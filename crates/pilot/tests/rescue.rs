@@ -61,11 +61,13 @@ impl World {
         let server = &mut self.hosts[side_in(&transfer.to)].server;
         if !answers
             || server.role(self.now_ms) != Role::Standby
-            || server.lineage != transfer.lineage.parse().ok()
+            || server.lineage.is_none()
+            || server.lineage > transfer.lineage.parse().ok()
             || !log.starts_with(&server.log)
         {
             return Err("it takes no such log");
         }
+        server.lineage = transfer.lineage.parse().ok();
         if is_poisonous {
             server.stop();
             self.ledger.poisonings += 1;
@@ -129,6 +131,40 @@ fn a_rescue_keeps_all_laws_whatever_interrupts_it() {
     ];
     for ((setting, fault), lag_ms) in STORIES.into_iter().zip([60_000, 10_000].into_iter().cycle()) {
         search_from(behind(version(), setting, lag_ms, &[fault]), scaled(Some(likeliest.into()), None));
+    }
+}
+
+/// The new primary of a planned move has taken writes, and the old one has not followed it.
+fn before_follow(version: u32, setting: Setting) -> World {
+    let mut world = World::in_version(version, setting, &ROWS);
+    assert!(world.strike(Move(1)));
+    world.until(|world| world.commits(1) && world.state.managed_move("shop").is_none());
+    assert!(world.hosts[0].server.source.is_none());
+    world
+}
+
+#[test]
+fn a_fallback_gets_the_writes_of_the_new_primary() {
+    for setting in [Setting::WithCanary, Setting::Guarded] {
+        let loses = |version| {
+            let mut world = before_follow(version, setting);
+            assert!(world.strike(Break(1)));
+            world.until(|world| world.commits(0));
+            world.judge_progress();
+            assert_eq!(world.ledger.harm, None);
+            world.ledger.lost_ms > 0
+        };
+        assert_eq!([since::RESCUED_FALLBACKS - 1, since::RESCUED_FALLBACKS].map(loses), [true, false]);
+    }
+}
+
+#[test]
+fn the_rescue_of_a_fallback_keeps_all_laws_whatever_interrupts_it() {
+    let likeliest = [PowerOff(1), KillAgent(0), NewLeader, Supervisor(1), DropImports(0), Pause];
+    for setting in [Setting::WithCanary, Setting::Guarded] {
+        let mut world = before_follow(version(), setting);
+        assert!(world.strike(Break(1)));
+        search_from(world, scaled(Some(likeliest.into()), None));
     }
 }
 

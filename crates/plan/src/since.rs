@@ -392,4 +392,6 @@ changes! {
     ADDED_TURNS = 8 => restarts_added_sides;
     /// The record of a service has the longest gaps between the renewals of its lease.
     RENEWAL_GAPS = 8 => records_renewal_gaps;
+    /// A fallback gets the log of the primary that it replaces, and its loss then counts from its position there.
+    RESCUED_FALLBACKS = 8 => rescues_fallbacks;
 }

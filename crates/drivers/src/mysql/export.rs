@@ -23,6 +23,9 @@ pub(super) struct Contents {
     /// The primary's own transactions before these.
     pub(super) needed: Gtids,
     pub(super) transactions: Gtids,
+    /// The transactions before the primary's promotion. An earlier release does not name them.
+    #[serde(default)]
+    pub(super) base: Option<Gtids>,
 }
 
 /// A server commits each whole transaction in its log when it recovers, so this works whether it runs or not.
@@ -33,6 +36,10 @@ pub(super) fn export(side: &Side, transfer: &Transfer) -> Result<Outputs> {
         let (promotion, ledger) = (Promotion::read_file(data)?.unwrap_or_default(), Ledger::read(data)?);
         transfer.require_lineage(&promotion.lineage)?;
         ensure!(!ledger.has_gone_back, "its binary log was reset, so its numbers may stand for other writes");
+        ensure!(
+            transfer.from >= promotion.base.count(),
+            "the copy lacks transactions from before the promotion"
+        );
         let end = write_log(&listed_files(data, &ledger.log_index)?, &promotion, transfer)?;
         Ok(end.map(LogEnd::outputs).unwrap_or_default())
     })
@@ -94,7 +101,8 @@ pub(super) fn write_log(
     }
     if size > 0 {
         let needed = all.minus(&transactions).of_server(&promotion.writer);
-        write!(output, "\n{}", serde_json::to_string(&Contents { needed, transactions })?)?;
+        let contents = Contents { needed, transactions, base: Some(promotion.base.clone()) };
+        write!(output, "\n{}", serde_json::to_string(&contents)?)?;
     }
     output.flush()?;
     Ok((size < MAX_EXPORT_BYTES).then_some(end))

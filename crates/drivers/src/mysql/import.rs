@@ -4,13 +4,16 @@ use std::fs::{self, File};
 use std::io::{self, Read};
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
 
 use super::clients;
+use super::connection::quote;
 use super::export::{Contents, listed_files};
 use super::gtid::Gtids;
+use super::promotion::Promotion;
 use super::relay_log::cut_partial_transaction;
 use super::session::Session;
 use super::side::Side;
@@ -19,8 +22,10 @@ use crate::exit::refuse;
 use crate::host::owner::as_owner_of;
 use crate::host::{discard, files};
 use crate::rescue::{IMPORTED, Transfer, try_lock};
+use crate::runtime::holds_within;
 
 const MAX_CONTENTS_BYTES: u64 = 1 << 20;
+const LINEAGE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A file of the relay log that has come from an import. The server does not count its transactions as received.
 #[derive(Serialize, Deserialize)]
@@ -61,18 +66,28 @@ pub(super) fn count_imported(side: &Side, session: &mut Session, state: &mut Sta
 }
 
 pub(super) fn import(side: &Side, transfer: &Transfer) -> Result<()> {
-    let (length, Contents { needed, transactions }) =
+    let (length, Contents { needed, transactions, base }) =
         read_contents(&transfer.file).context("the rescued log is incomplete")?;
     let session = &mut Session::local(side)?;
     let data = PathBuf::from(session.get("@@datadir")?);
     let _lock = try_lock(&data)?;
     let mut state = State::read(session)?;
     count_imported(side, session, &mut state)?;
-    transfer.require_lineage(&state.promotion.lineage)?;
-    if !state.is_read_only || matches!(state.applier, Thread::Failed { .. } | Thread::Missing) {
+    let available = state.available_transactions();
+    let is_fallback = base.is_some_and(|base| is_continued(&available, &base, &needed));
+    if !is_fallback {
+        transfer.require_lineage(&state.promotion.lineage)?;
+    }
+    let has_channel = state.applier != Thread::Missing;
+    if !state.is_read_only || matches!(state.applier, Thread::Failed { .. }) || !has_channel && !is_fallback {
         refuse!("the server is no replica that applies its relay log");
-    } else if !state.available_transactions().contains(&needed) {
+    } else if !available.contains(&needed) {
         refuse!("the rescued log does not continue that of the copy");
+    } else if !has_channel {
+        // Only a channel has a relay log. Without a user, it can receive nothing.
+        let host = quote(&side.values.primary()?.host);
+        let change = session.translate("CHANGE REPLICATION SOURCE TO SOURCE_AUTO_POSITION = 1, SOURCE_HOST");
+        session.run(&format!("{change} = {host} FOR CHANNEL ''"))?;
     }
     let index = PathBuf::from(session.get("@@relay_log_index")?);
     // A lock or a long query would hold the applier up. The promotion ends these sessions anyway.
@@ -110,7 +125,14 @@ pub(super) fn import(side: &Side, transfer: &Transfer) -> Result<()> {
             })
         })
     };
-    hand_over().and(session.control("START REPLICA SQL_THREAD"))
+    hand_over().and(session.control("START REPLICA SQL_THREAD"))?;
+    // `status` counts the imported transactions only in their lineage, which the first of them set.
+    holds_within(LINEAGE_TIMEOUT, || Ok(Promotion::read(session)?.lineage == transfer.lineage)).map(drop)
+}
+
+/// Whether a server has all transactions from before a promotion, and no other one that the promoted server lacks.
+fn is_continued(own: &Gtids, base: &Gtids, later: &Gtids) -> bool {
+    !base.is_empty() && own.contains(base) && base.plus(later).contains(own)
 }
 
 /// The length of the log in an exported file, and the description that follows it.
@@ -137,6 +159,21 @@ pub(super) fn withdraw(data: &Path) -> Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_fallback_takes_only_a_log_that_continues_all_of_its_transactions() {
+        let set = |ranges: &[(&str, u64)]| {
+            Gtids::collect(ranges.iter().map(|(server, last)| ((*server).to_owned(), 1..last + 1)))
+        };
+        for (story, own, expected) in [
+            ("a planned move", &[("a", 5)][..], true),
+            ("it has a part of the new log", &[("a", 5), ("b", 2)], true),
+            ("it has a lost write", &[("a", 6)], false),
+            ("it was behind", &[("a", 4)], false),
+        ] {
+            assert_eq!(is_continued(&set(own), &set(&[("a", 5)]), &set(&[("b", 2)])), expected, "{story}");
+        }
+    }
 
     #[test]
     fn a_relay_log_is_withdrawn_only_while_it_is_the_imported_file() {

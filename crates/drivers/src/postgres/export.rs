@@ -1,18 +1,29 @@
 //! The verb `export`. Its file has the end of the log, and then a start, a length and the bytes for each segment. Numbers have eight bytes.
+//! For a fallback, the file ends with the [`Branch`] of the log.
 
 use std::collections::BTreeMap;
+use std::fs::File;
 use std::io::Write;
 
 use anyhow::{Result, ensure};
+use serde::{Deserialize, Serialize};
 
 use super::control::{Control, State};
-use super::history::format_lsn;
+use super::history::{History, format_lsn};
 use super::side::Side;
 use super::stored::{damage_marker, find_log};
 use super::wal::Log;
 use crate::call::Outputs;
 use crate::host::files;
 use crate::rescue::{LogEnd, MAX_EXPORT_BYTES, Transfer};
+
+/// The newest timeline of a log. It is the part at the position 0, which has no log, so an earlier release passes over it.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Branch {
+    pub(super) timeline: u32,
+    /// The text of its file.
+    pub(super) history: String,
+}
 
 pub(super) fn export(side: &Side, transfer: &Transfer) -> Result<Outputs> {
     side.require_database()?;
@@ -22,7 +33,13 @@ pub(super) fn export(side: &Side, transfer: &Transfer) -> Result<Outputs> {
     transfer.require_lineage(&log.history.lineage(control.system))?;
     let is_at_rest = || anyhow::Ok(control.state == State::Recovering || side.has_stopped()?);
     let was_at_rest = is_at_rest()?;
-    let Some(end) = write_log(&log, transfer, was_at_rest)? else { return Ok(Outputs::new()) };
+    let end = write_log(&log, transfer, was_at_rest)?;
+    if transfer.from <= log.history.beginning() && transfer.file.metadata()?.len() > 0 {
+        let timeline = log.history.timeline;
+        let history = files::read(&side.file(&History::file(timeline)))?.unwrap_or_default();
+        write_part(&transfer.file, 0, &serde_json::to_vec(&Branch { timeline, history })?)?;
+    }
+    let Some(end) = end else { return Ok(Outputs::new()) };
     ensure!(!was_at_rest || is_at_rest()?, "the server has started meanwhile");
     // A standby may have received a part of a record, or be receiving more.
     if (end.is_damaged || end.position < transfer.seen) && side.values.is_primary()? {
@@ -56,8 +73,7 @@ pub(super) fn write_log(
             let bytes = log.bytes(
                 part.start..used.get(&log.segment_of(part.start)).map_or(part.end, |end| part.end.min(*end)),
             )?;
-            file.write_all([part.start, bytes.len() as u64].map(u64::to_le_bytes).as_flattened())?;
-            file.write_all(&bytes)?;
+            write_part(file, part.start, &bytes)?;
         }
     }
     if is_cut || !is_at_rest {
@@ -72,6 +88,11 @@ pub(super) fn write_log(
         && seen.is_multiple_of(log.page_bytes)
         && log.has_page(seen - log.page_bytes)?;
     Ok(Some(LogEnd { position: if has_all { *seen } else { end }, is_damaged }))
+}
+
+fn write_part(mut file: &File, start: u64, bytes: &[u8]) -> Result<()> {
+    file.write_all([start, bytes.len() as u64].map(u64::to_le_bytes).as_flattened())?;
+    Ok(file.write_all(bytes)?)
 }
 
 /// The last page in which a record begins that the copy has in full. `import` compares the two logs from there on.

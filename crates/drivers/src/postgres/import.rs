@@ -1,6 +1,7 @@
 //! The verb `import`, and its reversal. A standby replays all log in its directory before it is promoted.
 
 use std::fs::File;
+use std::io;
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::time::Duration;
@@ -10,7 +11,8 @@ use rustix::process::Signal;
 use serde::{Deserialize, Serialize};
 
 use super::control::State;
-use super::history::format_lsn;
+use super::export::Branch;
+use super::history::{History, format_lsn};
 use super::launcher::Launcher;
 use super::leftovers::SEGMENT_PREFIX;
 use super::replay::hide_archived_log;
@@ -44,8 +46,7 @@ impl Imported {
 pub(super) fn import(side: &Side, transfer: &Transfer) -> Result<()> {
     let _lock = try_lock(&side.data)?;
     hide_archived_log(side)?;
-    let (own, config) = (Stored::read(side)?, Launcher::without_systemd(side)?.config()?);
-    transfer.require_lineage(&own.log.history.lineage(own.control.system))?;
+    let (mut own, config) = (Stored::read(side)?, Launcher::without_systemd(side)?.config()?);
     if own.control.state != State::Recovering
         || !side.file(STANDBY_SIGNAL).exists()
         || side.file("promote").exists()
@@ -54,13 +55,16 @@ pub(super) fn import(side: &Side, transfer: &Transfer) -> Result<()> {
     } else if config.targets().next().is_some() {
         refuse!("the server of {side} restores to a point in time");
     }
+    if let Err(other) = transfer.require_lineage(&own.log.history.lineage(own.control.system)) {
+        enter_timeline(side, &mut own, &read_branch(&transfer.file)?.ok_or(other)?, transfer)?;
+    }
     let end = own.end.context("the log of the copy is damaged")?;
     let start = Imported::read(side, &own)?.map_or(end, |earlier| earlier.range.start);
     let imported =
         Imported { timeline: own.log.history.timeline, range: start..number_at(&transfer.file, 0)? };
     if imported.range.end > end {
         files::write(&side.file(IMPORTED), &serde_json::to_vec(&imported)?)?;
-        extend_log(&own.log, end, &transfer.file)?;
+        extend_log(&own.log, end..imported.range.end, &transfer.file)?;
         if config.get("archive_mode") != Some("always") {
             mark_archived(&own.log, end..imported.range.end)?;
         }
@@ -79,17 +83,81 @@ fn number_at(exported: &File, offset: u64) -> Result<u64> {
     Ok(u64::from_le_bytes(bytes))
 }
 
-/// Appends to a log that ends at `end`. The server's receiver may write the same bytes meanwhile.
-pub(super) fn extend_log(log: &Log, end: u64, exported: &File) -> Result<()> {
+/// The start and the bytes of each part.
+fn parts(exported: &File) -> impl Iterator<Item = Result<(u64, Vec<u8>)>> {
     let mut offset = NUMBER_BYTES;
-    ensure!(number_at(exported, offset)? <= end, "the rescued log does not continue that of the copy");
-    while offset < exported.metadata()?.len() {
+    let mut next = move || {
+        let Some(left @ 1..) = exported.metadata()?.len().checked_sub(offset) else { return Ok(None) };
         let (start, length) = (number_at(exported, offset)?, number_at(exported, offset + NUMBER_BYTES)?);
-        ensure!(length <= log.segment_bytes - start % log.segment_bytes, "the rescued log is damaged");
+        ensure!(length <= left, "the rescued log is damaged");
         let mut bytes = vec![0; length as usize];
         exported.read_exact_at(&mut bytes, offset + 2 * NUMBER_BYTES)?;
         offset += 2 * NUMBER_BYTES + length;
-        let (known, new) = bytes.split_at(end.saturating_sub(start).min(length) as usize);
+        Ok(Some((start, bytes)))
+    };
+    std::iter::from_fn(move || next().transpose())
+}
+
+fn read_branch(exported: &File) -> Result<Option<Branch>> {
+    for part in parts(exported) {
+        if let (0, bytes) = part? {
+            return Ok(Some(serde_json::from_slice(&bytes)?));
+        }
+    }
+    Ok(None)
+}
+
+/// Why a standby cannot go on in this history. It looks only for the next timeline, and prefers the newest that it knows.
+fn obstacle(own: &History, end: u64, known: &[u32], next: &History) -> Option<&'static str> {
+    if next.timeline != own.timeline + 1 || !next.continues(own) {
+        Some("the rescued log is not of the next timeline")
+    } else if end > next.beginning() {
+        Some("the server has log that the promotion has left behind")
+    } else {
+        known.iter().any(|other| *other > next.timeline).then_some("the server knows a later timeline")
+    }
+}
+
+/// Brings a fallback to the beginning of the primary's timeline, in the same order as the server's receiver would.
+fn enter_timeline(side: &Side, own: &mut Stored, branch: &Branch, transfer: &Transfer) -> Result<()> {
+    let (next, file) = (History::parse(branch.timeline, &branch.history)?, History::file(branch.timeline));
+    transfer.require_lineage(&next.lineage(own.control.system))?;
+    let (end, fork) = (own.end.context("the log of the fallback is damaged")?, next.beginning());
+    if let Some(why) = obstacle(&own.log.history, end, &History::known_timelines(side)?, &next) {
+        refuse!("{why}");
+    } else if files::read(&side.file(&file))?.is_some_and(|text| text != branch.history) {
+        refuse!("the server knows another timeline {}", branch.timeline);
+    }
+    ensure!(
+        number_at(&transfer.file, 0)? > fork,
+        "the fallback lacks too much log from before the promotion"
+    );
+    extend_log(&own.log, end..fork, &transfer.file)?;
+    files::write(&side.file(&file), branch.history.as_bytes())?;
+    let earlier = own.log.path(fork);
+    (own.log.history, own.end) = (next, Some(fork));
+    // From now on, the server reads the whole segment of the fork from the new timeline.
+    if !fork.is_multiple_of(own.log.segment_bytes) {
+        let mut draft = tempfile::Builder::new().prefix(SEGMENT_PREFIX).tempfile_in(&own.log.directory)?;
+        io::copy(&mut File::open(earlier)?, draft.as_file_mut())?;
+        draft.as_file().sync_all()?;
+        _ = draft.persist_noclobber(own.log.path(fork));
+    }
+    files::sync(&own.log.directory)
+}
+
+/// Appends this range to a log that ends at its start. The server's receiver may write the same bytes meanwhile.
+pub(super) fn extend_log(log: &Log, range: Range<u64>, exported: &File) -> Result<()> {
+    ensure!(
+        number_at(exported, NUMBER_BYTES)? <= range.start,
+        "the rescued log does not continue that of the copy"
+    );
+    for part in parts(exported) {
+        let (start, bytes) = part?;
+        let length = bytes.len() as u64;
+        ensure!(length <= log.segment_bytes - start % log.segment_bytes, "the rescued log is damaged");
+        let index = |position: u64| position.saturating_sub(start).min(length) as usize;
+        let (known, new) = bytes[..index(range.end)].split_at(index(range.start));
         let border = start + known.len() as u64;
         if !known.is_empty() && log.has_segment(start)? {
             ensure!(
@@ -158,6 +226,22 @@ mod tests {
     use super::*;
     use crate::postgres::recorded::{Recorded, VERSIONS};
     use crate::postgres::side::Scratch;
+
+    #[test]
+    fn a_fallback_enters_only_the_timeline_that_continues_its_log() {
+        let own = History::parse(2, "1 0/10").unwrap();
+        for (story, end, known, (timeline, text), expected) in [
+            ("a planned move", 0x20, &[2][..], (3, "1 0/10\n2 0/20"), true),
+            ("it was behind, and has the history", 0x18, &[2, 3], (3, "1 0/10\n2 0/20"), true),
+            ("it has more log", 0x28, &[2], (3, "1 0/10\n2 0/20"), false),
+            ("it would choose another timeline", 0x20, &[2, 4], (3, "1 0/10\n2 0/20"), false),
+            ("it would not find the timeline", 0x20, &[2], (4, "1 0/10\n2 0/20"), false),
+            ("they have parted earlier", 0x18, &[2], (3, "1 0/20"), false),
+        ] {
+            let next = History::parse(timeline, text).unwrap();
+            assert_eq!(obstacle(&own, end, known, &next).is_none(), expected, "{story}");
+        }
+    }
 
     #[test]
     fn only_imported_log_that_no_table_depends_on_is_withdrawn() {

@@ -329,7 +329,7 @@ fn rescue(
         seen: seen.unwrap_or(0),
     };
     let (end, log) = (write_log(&source.stored().log, &transfer, seen.is_none()).unwrap(), copy.stored().log);
-    (end, extend_log(&log, from, &transfer.file).and_then(|()| log.end_after(from)))
+    (end, extend_log(&log, from..u64::MAX, &transfer.file).and_then(|()| log.end_after(from)))
 }
 
 #[test]

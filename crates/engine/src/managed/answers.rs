@@ -182,6 +182,10 @@ impl ManagedState {
         let has_data = status.position >= Some(self.history.kept_by(promotion.position.unwrap_or(0)));
         if has_data && (status.role == Role::Primary || status.lineage != promotion.lineage) {
             self.begin_lineage(region, promotion.is_accepted);
+            // It may have stopped before any answer has said when it flushes its writes.
+            if rules.rescues_fallbacks() {
+                self.history.rescuable = Rescuable::Most;
+            }
         } else if is_unchanged
             && promotion.succeeded_ms.is_none_or(|ms| asked.time_ms > ms + PROMOTION_DELAY_MS)
         {

@@ -215,7 +215,7 @@ impl History {
     }
 
     /// The time of writes that a side at this position lacks at most, if the primary takes none after `end`.
-    pub(super) fn loss_ms(&self, position: u64, end: Stamp) -> Option<u64> {
+    pub(crate) fn loss_ms(&self, position: u64, end: Stamp) -> Option<u64> {
         let seen_ms = self.seen_loss_ms(position, end)?;
         let Some(gap) = self.rescue.gap else { return Some(seen_ms) };
         // The writes beyond the valid log came after the last lower position.

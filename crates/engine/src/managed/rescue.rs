@@ -18,7 +18,7 @@ pub struct Transfer {
     pub from: String,
     /// The region of the copy.
     pub to: String,
-    /// The lineage of both.
+    /// The lineage of the source. A fallback still has the one before.
     pub lineage: String,
     /// The position of the copy.
     pub position: u64,

@@ -6,7 +6,7 @@ use baton_plan::managed::Job;
 
 use super::ManagedService;
 use crate::log::Stamp;
-use crate::managed::{Fallback, Role, Task};
+use crate::managed::{Fallback, Relation, Role, Task};
 
 impl ManagedService<'_> {
     /// The fallbacks of a promotion that begins now. The last position of the old primary may be unknown, so it must show that of its successor.
@@ -60,13 +60,26 @@ impl ManagedService<'_> {
             && self.record.has_kept_data(primary)
     }
 
-    /// Whether this fallback should take over. No rescue can help it, so the primary must be lost, unable to start, or without its data.
+    /// Whether a fallback should take over, and the primary's log may continue its own. Only `import` can tell whether it does.
+    pub(super) fn is_rescuable_fallback(&self, region: &str) -> bool {
+        self.rules.rescues_fallbacks()
+            && self.needs_fallback(region)
+            && self.record.has_kept_data(region)
+            && !self.record.is_promoting()
+            && self.record.sides[region].relation == Relation::Stale
+            && self.record.sides[region].fork.is_none()
+    }
+
+    /// Whether this fallback should take over. The primary must be lost, unable to start, or without its data.
     pub fn needs_fallback(&self, region: &str) -> bool {
         let Some(primary) = self.fallback_loss_ms(region).and(self.primary()) else { return false };
         // A closed primary is opened only after an answer of its agent.
         let can_return = self.has_keeper(primary) && self.asked_agent(primary).is_some();
         let is_lost = self.record.sides[primary].closed.is_some() && !can_return;
-        let last = self.record.ended.iter().rfind(|ended| ended.task.side == primary);
+        // The stop before a rescue does not mend a server.
+        let counts = |job: Job| job != Job::Stop || !self.rules.rescues_fallbacks();
+        let last =
+            self.record.ended.iter().rfind(|ended| ended.task.side == primary && counts(ended.task.job));
         let runs =
             self.last_status(primary).is_some_and(|last| matches!(last.role, Role::Primary | Role::Standby));
         let is_broken =

@@ -6,6 +6,7 @@ use baton_lease::MARGIN_MS;
 use baton_plan::managed::Job;
 
 use super::{ManagedService, Obstacle};
+use crate::log::Stamp;
 use crate::managed::{Rescuable, Role, Task, UNFLUSHED_MS, between};
 
 impl<'a> ManagedService<'a> {
@@ -21,7 +22,8 @@ impl<'a> ManagedService<'a> {
             return None;
         }
         if self.needs_fallback(region) {
-            return self.fallback_loss_ms(region).filter(|_| self.record.has_kept_data(region));
+            let loss_ms = self.fallback_loss_ms(region).filter(|_| self.record.has_kept_data(region))?;
+            return Some(self.rescued_loss_ms(primary, region).map_or(loss_ms, |ms| ms.min(loss_ms)));
         }
         if primary != region && self.has_all_commits(region, is_lost) {
             return Some(0);
@@ -34,19 +36,31 @@ impl<'a> ManagedService<'a> {
         if self.record.is_promoting() && self.rules.keeps_whole_losses() {
             return self.record.loss_ms(region, closed.unwrap_or(self.now));
         }
+        self.ends_of_writes(primary).filter_map(|end| self.record.loss_ms(region, end)).min()
+    }
+
+    /// The loss of a fallback by its position, once its log has reached the primary's lineage.
+    fn rescued_loss_ms(&self, primary: &str, region: &str) -> Option<u64> {
+        let is_comparable = self.is_rescuable_fallback(region) && self.record.has_lineage(region);
+        let position = self.record.sides[region].position().filter(|_| is_comparable)?;
+        self.ends_of_writes(primary).filter_map(|end| self.record.history.loss_ms(position, end)).min()
+    }
+
+    /// The times after which the primary has taken no write, if it is fenced now.
+    fn ends_of_writes(&self, primary: &str) -> impl Iterator<Item = Stamp> {
+        let own = &self.record.sides[primary];
+        let closed = own.closed.filter(|_| !self.has_gap(primary));
         let stopped = self
             .record
             .history
             .last_seen()
             .filter(|_| self.role(primary) == Some(Role::Stopped) && self.has_all_data(primary));
         // An answer from after the fence stays true, even if its side is lost later.
-        let own = self.record.sides.get(primary)?;
         let is_final = self.rules.has_succession()
             && own.failure.is_none()
             && closed.is_some_and(|closed| own.asked_ms > closed.time_ms);
         let idle = own.idle.filter(|_| is_final || self.role(primary).is_some());
-        let ends = [closed.or(stopped).unwrap_or(self.now)].into_iter().chain(idle);
-        ends.filter_map(|end| self.record.loss_ms(region, end)).min()
+        [closed.or(stopped).unwrap_or(self.now)].into_iter().chain(idle)
     }
 
     /// The time of writes that a crash loses at most, if the server acknowledges them before it flushes them.

@@ -21,7 +21,7 @@ impl ManagedService<'_> {
         }
     }
 
-    /// The transfer to a replica, if that is possible and can help. The primary has the most log, and after it the furthest replica.
+    /// The transfer to a replica or a fallback, if that is possible and can help. The primary has the most log, and after it the furthest replica.
     fn possible_transfer(&self, replica: &str) -> Option<Transfer> {
         let (record, history, primary) = (self.record, &self.record.history, self.primary()?);
         self.loss_after_rescue_ms()?;
@@ -29,7 +29,7 @@ impl ManagedService<'_> {
             record.sides.get(region).is_some_and(|side| side.relation == Relation::Copy)
                 && record.has_lineage(region)
         };
-        let is_possible = is_replica(replica)
+        let is_possible = (is_replica(replica) || self.is_rescuable_fallback(replica))
             && self.has_agent(replica)
             && self.incompleteness(primary, replica).is_none()
             && (record.pause.is_none() || self.rules.has_succession())
