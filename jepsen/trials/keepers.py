@@ -278,6 +278,53 @@ def a_lost_journal_needs_a_person(pair: Pair) -> None:
     pair.await_master("west")
 
 
+def start_copy(pair: Pair, side: str, name: str, is_clone: bool) -> None:
+    """A copy without the record of its origin is like a cloned disk."""
+    pair.world.add("south")
+    run("cp", "-a", ROOT / f"keeper-{side}", ROOT / name)
+    if is_clone:
+        (ROOT / name / "cache.origin").unlink()
+    words = [word.replace(ADDRESS[side], ADDRESS["south"]) for word in pair.world.commands["keeper", side]]
+    words[words.index("--data-dir") + 1] = str(ROOT / name)
+    pair.world.spawn(name, "south", *words)
+
+
+def await_log(name: str, text: str) -> None:
+    wait_for(text, lambda: text in (ROOT / f"{name}.log").read_text())
+
+
+def a_copied_journal_is_another_keeper(pair: Pair) -> None:
+    for name, reason in (("copy", "is a copy of a keeper"), ("clone", "has the same journal")):
+        start_copy(pair, "west", name, name == "clone")
+        await_log(f"{name}-south", reason)
+        wait_for("an answer", lambda: 'baton_keeper_sources{service="cache"} 1' in metrics("south"))
+        assert 'baton_keeper_open{service="cache"} 0' in metrics("south") and write("west") == "written"
+        pair.world.kill(name, "south")
+        nft("south", "delete table inet baton-lease-cache.west")
+
+
+def a_keeper_gives_way_to_the_clone_that_has_replaced_it(pair: Pair) -> None:
+    pair.world.kill("keeper", "east")
+    start_copy(pair, "east", "successor", True)
+    wait_for("its address in the lease", lambda: ADDRESS["south"].encode() in (ROOT / "successor/cache.lease").read_bytes())
+    pair.world.spawn("keeper", "east")
+    await_log("keeper-east", "has replaced it")
+    assert write("east") == "closed"
+    pair.world.kill("successor", "south")
+    pair.cluster.await_problem("cache", "new journal")
+    pair.cluster.json("service", "set", "cache", "east", "inactive", "--reason", "its clone is gone")
+    pair.await_master("west")
+
+
+def a_keeper_stays_the_same_at_a_new_address(pair: Pair) -> None:
+    command = pair.world.commands["keeper", "east"]
+    for port in (7006, 7005):
+        pair.forget_rules("east")
+        pair.world.spawn("keeper", "east", *(word.replace(":7005", f":{port}") for word in command))
+        wait_for("both sources", lambda: 'baton_keeper_sources{service="cache"} 2' in metrics("east"))
+        pair.await_master("west")
+
+
 def a_lease_can_be_removed(pair: Pair) -> None:
     client = connect("west")
     pair.cluster.register("Service", edit((FILES / "service.yaml").read_text(), {"lease:": "#"}))
@@ -347,6 +394,9 @@ CHAPTERS: list[Callable[[Pair], None]] = [
     the_other_keeper_renews_without_coordinators,
     a_person_opens_a_side_when_nobody_can_be_asked,
     a_lost_journal_needs_a_person,
+    a_copied_journal_is_another_keeper,
+    a_keeper_gives_way_to_the_clone_that_has_replaced_it,
+    a_keeper_stays_the_same_at_a_new_address,
     a_lease_can_be_removed,
     a_keeper_without_the_capability_says_so,
 ]

@@ -7,6 +7,7 @@
 //! | Which sides of the cluster does it take as its own? | `learning` |
 //! | Which packets are stopped? | `table` |
 //! | What survives a boot? What do `keeper check` and `keeper open` do? | `journal` |
+//! | Is its journal a copy of another keeper's? | `origin` |
 //! | Whom does it ask, and whom does it answer? | `sources`, `peer` |
 //! | What does it report about missing renewals? | `lapses`, `gaps` |
 //! | Does the server listen, and can clients reach it past the protected ports? | `listeners` |
@@ -19,6 +20,7 @@ mod lapses;
 mod learning;
 mod listeners;
 mod observe;
+mod origin;
 mod peer;
 mod processes;
 mod side;
@@ -134,6 +136,7 @@ pub async fn run(config: Config, shutdown: BoxFuture<'_, ()>) -> anyhow::Result<
     let name = credentials.as_ref().and_then(Credentials::own).map(|own| own.name.to_string());
     let address = config.advertise.clone().unwrap_or_else(|| config.listen.to_string());
     let id = KeeperId::new(config.region.clone(), String::new(), name.unwrap_or_default(), address);
+    origin::renounce_copies(home.path(), &id, credentials.as_ref()).await?;
     let mut sides = BTreeMap::new();
     for (service, ports) in config.protected.iter().chain(&unnamed) {
         sides.insert(service.clone(), Side::start(id.clone(), service, ports.clone(), &config)?);

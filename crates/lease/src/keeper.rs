@@ -39,6 +39,11 @@ impl Keeper {
         Keeper { id, permit, promised_ms: now_ms, holder_answers: None, timer_ms }
     }
 
+    /// Who it is.
+    pub fn id(&self) -> &KeeperId {
+        &self.id
+    }
+
     /// The permit in its journal.
     pub fn permit(&self) -> Option<&Permit> {
         self.permit.as_ref()
@@ -95,6 +100,12 @@ impl Keeper {
             (self.promised_ms, self.holder_answers) = (now_ms, Some(asking.answers_clients()));
         }
         Some(permit)
+    }
+
+    /// Answers a keeper that starts with the same journal, and asks whether it is a copy. That is no promise.
+    pub fn answer_copy(&self, Report { status: asking, addressee, .. }: &Report) -> Option<Permit> {
+        let is_meant = addressee.as_ref() == Some(&self.id.region);
+        self.permit.clone().filter(|_| is_meant && self.id.is_continued_by(&asking.keeper))
     }
 
     /// Adds the answer of the keeper in `region` to those for the same request. True if the permit counts like an answer of the leader.

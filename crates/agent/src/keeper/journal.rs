@@ -20,6 +20,7 @@ use serde::{Deserialize, Serialize};
 
 use super::lapses::Lapses;
 use super::listeners::{covers, find_unlisted};
+use super::origin::Origin;
 use super::table::Table;
 use super::{Config, explain_kernel_error, now_ms};
 
@@ -75,13 +76,14 @@ pub(super) struct Files {
     request: PathBuf,
     /// In wall time. It decides nothing about the lease, so it is not synced.
     lapses: PathBuf,
+    origin: PathBuf,
 }
 
 impl Files {
     pub(super) fn of(data_dir: &Path, service: &str) -> Files {
-        let [journal, spare, request, lapses] =
-            ["lease", "spare", "open", "lapses"].map(|ending| data_dir.join(format!("{service}.{ending}")));
-        Files { folder: data_dir.to_owned(), journal, spare: Mutex::new(spare), request, lapses }
+        let [journal, spare, request, lapses, origin] = ["lease", "spare", "open", "lapses", "origin"]
+            .map(|ending| data_dir.join(format!("{service}.{ending}")));
+        Files { folder: data_dir.to_owned(), journal, spare: Mutex::new(spare), request, lapses, origin }
     }
 
     pub(super) fn read(&self) -> anyhow::Result<Option<Journal>> {
@@ -123,6 +125,18 @@ impl Files {
         let write = || overwrite(&self.lapses, &serde_json::to_vec(&lapses.shifted(start_wall_ms()))?);
         if write().is_err() {
             let _ = fs::remove_file(&self.lapses);
+        }
+    }
+
+    pub(super) fn read_origin(&self) -> Option<Origin> {
+        serde_json::from_slice(&fs::read(&self.origin).ok()?).ok()
+    }
+
+    /// An outdated file could make a keeper take itself for a copy, so a failure removes it.
+    pub(super) fn write_origin(&self, origin: &Origin) {
+        let write = || overwrite(&self.origin, &serde_json::to_vec(origin)?)?.sync_all();
+        if self.read_origin().as_ref() != Some(origin) && write().is_err() {
+            let _ = fs::remove_file(&self.origin);
         }
     }
 
@@ -176,7 +190,7 @@ pub(super) fn unnamed_services(
     Ok(all)
 }
 
-fn journaled_services(data_dir: &Path) -> io::Result<BTreeSet<String>> {
+pub(super) fn journaled_services(data_dir: &Path) -> io::Result<BTreeSet<String>> {
     let entries = match fs::read_dir(data_dir) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(BTreeSet::new()),
         entries => entries

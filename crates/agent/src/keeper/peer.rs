@@ -62,7 +62,9 @@ impl Leases for Shared {
             let asking = serde_json::from_str::<Report>(&text).ok()?;
             let keeper = &asking.status.keeper;
             caller.can_be_agent(&keeper.name, &keeper.region).then_some(())?;
-            let permit = self.sides().get_mut(&service)?.keeper.answer(&asking, now_ms())?;
+            let mut sides = self.sides();
+            let own = &mut sides.get_mut(&service)?.keeper;
+            let permit = own.answer(&asking, now_ms()).or_else(|| own.answer_copy(&asking))?;
             Some((service, serde_json::to_string(&permit).ok()?))
         });
         Ok(Response::new(RenewLeasesResponse { permits: permits.collect(), ..Default::default() }))

@@ -15,6 +15,7 @@ use baton_storage::log::random_id;
 use super::gaps::Gaps;
 use super::journal::{Files, Journal};
 use super::lapses::Lapses;
+use super::origin::{Origin, renounced};
 use super::table::{SLOTS, Setting, TIMERS, Table};
 use super::{Config, explain_kernel_error, now_ms};
 use crate::os::connections::Connection;
@@ -45,6 +46,7 @@ pub(super) struct Side {
     table: Table,
     files: Arc<Files>,
     journal: Journal,
+    origin: Origin,
     /// Why the journal cannot be written.
     write_error: Option<String>,
     coverage: Coverage,
@@ -95,6 +97,8 @@ impl Side {
         // Whoever left it has given up.
         files.take_request();
         id.journal.clone_from(&journal.id);
+        let origin = Origin::continued(files.read_origin(), &id, journal.permit.as_ref(), &config.data_dir);
+        files.write_origin(&origin);
         let keeper = Keeper::start(id, journal.permit.clone(), now_ms());
         let setting = Some(table.read()?)
             .filter(|(gate, _)| *gate != Gate::Absent)
@@ -116,6 +120,7 @@ impl Side {
             table,
             files,
             journal,
+            origin,
             write_error: None,
             coverage: Coverage::Unknown,
             setting,
@@ -344,6 +349,10 @@ impl Side {
         let facts = |side: &Side| (side.keeper.clone(), side.is_open(), side.hears(source));
         let before = facts(self);
         self.answered_ms[source as usize] = Some(now_ms());
+        let is_later = self.keeper.permit().is_some_and(|own| own.number < permit.number);
+        if is_later && self.origin.is_replaced(self.keeper.id(), &permit) {
+            self.give_way()?;
+        }
         if matches!(source, Source::Leader) {
             self.lapses.note_leader();
         }
@@ -379,6 +388,20 @@ impl Side {
                 self.keeper.adopt(permit);
             }
         }
+        Ok(())
+    }
+
+    /// Becomes another keeper, because a copy of its journal has taken its place while it was away.
+    fn give_way(&mut self) -> anyhow::Result<()> {
+        self.set((Gate::Closed, None))?;
+        self.store(renounced(
+            &self.service,
+            &self.journal,
+            "a keeper with the same journal has replaced it",
+        )?)?;
+        let mut id = self.keeper.id().clone();
+        id.journal.clone_from(&self.journal.id);
+        self.keeper = Keeper::start(id, self.journal.permit.clone(), now_ms());
         Ok(())
     }
 

@@ -1,0 +1,176 @@
+//! Tells the keeper of a journal from a copy of it. A copy takes a new id, so it is another keeper, and stays closed.
+
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+use std::time::{Duration, SystemTime};
+
+use baton_api::RenewLeasesRequest;
+use baton_api::leases_client::LeasesClient;
+use baton_identity::connect::Tls;
+use baton_identity::credentials::Credentials;
+use baton_lease::{Gate, Keeper, KeeperId, Permit, Status};
+use baton_storage::log::random_id;
+use baton_transport::connect::{Connect, Tcp, endpoint};
+use futures::future::join_all;
+use serde::{Deserialize, Serialize};
+use tokio::time::timeout;
+
+use super::journal::{Files, Journal, journaled_services};
+use super::table::Table;
+
+/// A boot waits this long only if the keeper has a new address, and nothing answers at the old one.
+const ORIGINAL_TIMEOUT: Duration = Duration::from_secs(2);
+const MAX_ADDRESSES: usize = 32;
+
+/// Where a journal has been in use. It has a file of its own, so that an earlier release can still read the journal.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub(super) struct Origin {
+    journal: String,
+    folder: Option<FolderId>,
+    /// Those at which its keeper has run, oldest first.
+    addresses: Vec<String>,
+}
+
+/// No program that copies files can keep these two.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+struct FolderId {
+    inode: u64,
+    created: SystemTime,
+}
+
+impl FolderId {
+    fn of(folder: &Path) -> Option<FolderId> {
+        let metadata = fs::metadata(folder).ok()?;
+        Some(FolderId { inode: metadata.ino(), created: metadata.created().ok()? })
+    }
+}
+
+impl Origin {
+    /// The record after this keeper has started with this permit in its journal.
+    pub(super) fn continued(
+        earlier: Option<Origin>,
+        id: &KeeperId,
+        permit: Option<&Permit>,
+        folder: &Path,
+    ) -> Origin {
+        let earlier = earlier.filter(|earlier| earlier.journal == id.journal);
+        let mut addresses = earlier.map(|earlier| earlier.addresses).unwrap_or_default();
+        for own in permit.and_then(|permit| bound(permit, id)).into_iter().chain([id]) {
+            if !addresses.contains(&own.address) {
+                addresses.push(own.address.clone());
+            }
+        }
+        addresses.drain(..addresses.len().saturating_sub(MAX_ADDRESSES));
+        Origin { journal: id.journal.clone(), folder: FolderId::of(folder), addresses }
+    }
+
+    /// Some file systems make up one of the two values, so both must differ.
+    fn is_copied(&self, journal: &str, present: Option<FolderId>) -> bool {
+        let differs = |(old, new): (FolderId, FolderId)| old.inode != new.inode && old.created != new.created;
+        self.journal == journal && self.folder.zip(present).is_some_and(differs)
+    }
+
+    /// Whether the leader has bound the journal to an address at which only another keeper can have run.
+    pub(super) fn is_replaced(&self, id: &KeeperId, permit: &Permit) -> bool {
+        bound(permit, id).is_some_and(|bound| !self.addresses.contains(&bound.address))
+    }
+}
+
+fn bound<'a>(permit: &'a Permit, id: &KeeperId) -> Option<&'a KeeperId> {
+    permit.side_of(id).map(|side| &permit.keepers[side])
+}
+
+/// The journal of another keeper. It keeps the permit, so that its side is closed after a boot.
+pub(super) fn renounced(service: &str, journal: &Journal, why: &str) -> anyhow::Result<Journal> {
+    tracing::error!(service, "takes a new journal and keeps its side closed, because {why}");
+    Ok(Journal { id: random_id()?, ..journal.clone() })
+}
+
+/// Gives each copied journal a new id. The keeper must not listen yet, or it would take itself for the original.
+pub(super) async fn renounce_copies(
+    folder: &Path,
+    id: &KeeperId,
+    credentials: Option<&Credentials>,
+) -> anyhow::Result<()> {
+    let check = async |service: String| {
+        let files = Files::of(folder, &service);
+        let Some(journal) = files.read().ok().flatten().filter(Journal::is_enrolled) else { return Ok(()) };
+        let mut id = id.clone();
+        id.journal.clone_from(&journal.id);
+        let Some(original) = journal.permit.as_ref().and_then(|permit| bound(permit, &id)) else {
+            return Ok(());
+        };
+        // Only the keeper that is bound can have opened the ports of this kernel.
+        let gate = Table::open(&service, &id.region, Vec::new()).and_then(|table| table.read());
+        let why = if !matches!(gate, Ok((Gate::Absent | Gate::Closed, _))) {
+            return Ok(());
+        } else if files.read_origin().is_some_and(|own| own.is_copied(&journal.id, FolderId::of(folder))) {
+            format!("{} is a copy of a keeper's directory", folder.display())
+        } else if lives(original, &service, id, credentials).await == Some(true) {
+            format!("the keeper at {} has the same journal", original.address)
+        } else {
+            return Ok(());
+        };
+        anyhow::Ok(files.write(&renounced(&service, &journal, &why)?)?)
+    };
+    join_all(journaled_services(folder)?.into_iter().map(check)).await.into_iter().collect()
+}
+
+/// Asks the address in the permit. A cloned disk differs from its original in nothing else.
+async fn lives(
+    original: &KeeperId,
+    service: &str,
+    id: KeeperId,
+    credentials: Option<&Credentials>,
+) -> Option<bool> {
+    let to = endpoint(&original.address).ok()?;
+    let channel = match credentials {
+        Some(credentials) => Tls::new(credentials.clone()).connect_to_agent(&to, &id.name)?,
+        None => Tcp.connect_lazy(&to),
+    };
+    let mut report = Keeper::start(id, None, 0).report(Status::default(), 0);
+    report.addressee = Some(original.region.clone());
+    let reports = [(service.to_owned(), serde_json::to_string(&report).ok()?)];
+    let request = RenewLeasesRequest { reports: reports.into(), ..Default::default() };
+    let answer = timeout(ORIGINAL_TIMEOUT, LeasesClient::new(channel).renew_leases(request)).await;
+    Some(answer.ok()?.ok()?.into_inner().permits.contains_key(service))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn keeper(region: &str, address: &str) -> KeeperId {
+        KeeperId::new(region.into(), format!("of-{region}"), String::new(), address.into())
+    }
+
+    fn permit(address: &str) -> Permit {
+        let keepers = [keeper("east", address), keeper("west", "w")];
+        let permit = serde_json::json!({
+            "number": 1, "holder": 0, "grant": "Untimed", "is_followed": true, "keepers": keepers
+        });
+        serde_json::from_value(permit).unwrap()
+    }
+
+    #[test]
+    fn only_a_folder_that_differs_in_both_values_is_a_copy() {
+        let folder = |inode, seconds| {
+            Some(FolderId { inode, created: SystemTime::UNIX_EPOCH + Duration::from_secs(seconds) })
+        };
+        let origin = Origin { journal: "a".into(), folder: folder(1, 1), addresses: Vec::new() };
+        let present = [folder(1, 1), folder(2, 1), folder(1, 2), None, folder(2, 2)];
+        assert_eq!(present.map(|one| origin.is_copied("a", one)), [false, false, false, false, true]);
+        assert!(!origin.is_copied("b", folder(2, 2)));
+    }
+
+    #[test]
+    fn a_keeper_is_replaced_only_at_an_address_that_it_has_never_had() {
+        let start = |earlier, address| {
+            Origin::continued(earlier, &keeper("east", address), Some(&permit("a")), Path::new("/"))
+        };
+        let (origin, id) = (start(Some(start(None, "b")), "c"), keeper("east", "c"));
+        let replaced = ["a", "b", "c", "d"].map(|address| origin.is_replaced(&id, &permit(address)));
+        assert_eq!(replaced, [false, false, false, true]);
+    }
+}
