@@ -273,6 +273,24 @@ def flushed_and_full(store: Store[Redis]) -> None:
 
 
 @group.trial(with_redis())
+def own_prepare_refuses(store: Store[Redis]) -> None:
+    """The service has no `examine`. Only `baton ready` looks again within a minute."""
+    verbs = {verb: f"baton driver redis {verb}" for verb in ("status", "start", "stop", "promote", "follow")}
+    prepare = f'test "$BATON_MODE" = ready; if [ -e {ROOT}/expired ]; then echo the licence has expired; exit 1; fi'
+    spec = store.east.service([store.east, store.west])
+    store.cluster.apply("Service", "shop", sides=spec["sides"], commands=verbs | {"prepare": prepare}, **{"with": spec["with"] | {"port": 6379}})
+    store.await_whole()
+    expired = write_file("expired", "")
+    store.await_problem("the licence has expired")
+    expired.unlink()
+    store.await_whole()
+    write_file("expired", "")
+    store.cluster.baton("ready", check=False)
+    assert "the licence has expired" in str(store.show()["problems"])
+    expired.unlink()
+
+
+@group.trial(with_redis())
 def loads_slowly_or_not_at_all(store: Store[Redis]) -> None:
     store.manage()
     store.east.ask("EVAL", "for i = 1, 1000 do redis.call('SET', i, i) end", 0)

@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 use baton_engine::managed::Examination;
 use baton_engine::{Stamp, State};
 use baton_plan::finding::FindingKind;
+use baton_plan::managed::{Managed, Verb};
+use baton_plan::plan::{Action, Probe};
 
 use crate::concern::{Concern, PATIENCE_MS, concern};
 use crate::facts::{Facts, MINUTE_MS};
@@ -16,14 +18,36 @@ const SETTLE_MS: u64 = 2000;
 const RECHECK_MS: u64 = 3000;
 /// Even then, `examine` rests for this many times as long as it has run.
 const REST_FACTOR: u64 = 10;
+/// The usual time of `examine`, whose findings wait for it.
+const PREPARE_TIMEOUT_MS: u64 = 30_000;
 
 /// The sides whose `examine` should be asked now. In an outage, the findings from before it count.
 pub fn due_examinations<'a>(state: &'a State, name: &str, now: Stamp) -> Vec<&'a str> {
     let Some(facts) = Facts::of(state, name, now) else { return Vec::new() };
-    if facts.service.file.examine.is_none() || facts.service.record.pause.is_some() || !facts.is_sound() {
-        return Vec::new();
-    }
-    facts.regions().filter(|region| can_examine(&facts, region) && is_due(&facts, region)).collect()
+    examinable(&facts).filter(|region| is_due(&facts, region)).collect()
+}
+
+/// The sides that could be examined now, whether that is due or not.
+pub fn possible_examinations<'a>(state: &'a State, name: &str, now: Stamp) -> Vec<&'a str> {
+    Facts::of(state, name, now).map(|facts| examinable(&facts).collect()).unwrap_or_default()
+}
+
+/// The command `prepare`, which is a part of each examination. That of a driver refuses only what the health shows anyway.
+pub fn own_prepare(file: &Managed) -> Option<Probe> {
+    file.driver.as_ref().filter(|driver| driver.name.is_none())?;
+    let step = file.plans.iter().flat_map(|plan| &plan.steps).find(|step| step.name == Verb::Check.step())?;
+    let Action::Command(command) = &step.work.action else { return None };
+    let mut probe = file.status.clone();
+    (probe.command, probe.timeout_ms) = (command.clone(), step.work.timeout_ms.min(PREPARE_TIMEOUT_MS));
+    Some(probe)
+}
+
+fn examinable<'a>(facts: &Facts<'a>) -> impl Iterator<Item = &'a str> {
+    let file = facts.service.file;
+    let has_verb =
+        file.examine.is_some() || facts.state.rules().stores_drivers() && own_prepare(file).is_some();
+    let is_calm = has_verb && facts.service.record.pause.is_none() && facts.is_sound();
+    facts.regions().filter(move |region| is_calm && can_examine(facts, region))
 }
 
 fn can_examine(facts: &Facts<'_>, region: &str) -> bool {

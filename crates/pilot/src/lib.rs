@@ -48,7 +48,7 @@ use baton_engine::{Stamp, State};
 
 pub use crate::clients::{Sample, client_news, lapse_news, senders};
 pub use crate::condition::HANG_LOSS_MS;
-pub use crate::examination::{due_examinations, notes};
+pub use crate::examination::{due_examinations, notes, own_prepare, possible_examinations};
 use crate::facts::Facts;
 use crate::health::Judged;
 pub use crate::offers::offers;

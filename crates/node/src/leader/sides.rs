@@ -13,6 +13,7 @@ use baton_plan::finding::{self, Finding, FindingKind};
 use baton_plan::managed::IS_RELEASED;
 use baton_plan::params::ParamScope;
 use baton_plan::plan::Probe;
+use futures::future::join_all;
 use tokio::time::{sleep, timeout};
 
 use crate::leader::clients::login_query;
@@ -23,6 +24,8 @@ use crate::leader::term::LeaderTerm;
 
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
 const OUTPUT_TIMEOUT: Duration = Duration::from_secs(5);
+/// After this time, the earlier findings stand.
+const EXAMINE_NOW_TIMEOUT: Duration = Duration::from_secs(3);
 const MAX_OUTPUT_BYTES: u32 = 256 << 10;
 
 /// The agent is part of it, so that a question to a dead agent does not hold up the one to its replacement.
@@ -59,6 +62,19 @@ pub(super) fn due_questions(state: &State, outdated: &Outdated, name: &str, now:
         Some(SideQuestion { service: name.to_owned(), region: region.to_owned(), agent, topic })
     });
     questions.collect()
+}
+
+/// Examines all sides of a service, because a person who asks may just have changed one.
+pub(crate) async fn examine_now(term: &LeaderTerm, name: &str) {
+    let now = term.clock.now();
+    let questions = term.cluster.read(|state| {
+        let question = |region: &str| {
+            let agent = state.managed(name, now)?.asked_agent(region)?.join.instance.agent.clone();
+            Some(SideQuestion { service: name.into(), region: region.into(), agent, topic: Topic::Findings })
+        };
+        Vec::from_iter(baton_pilot::possible_examinations(state, name, now).into_iter().filter_map(question))
+    });
+    let _ = timeout(EXAMINE_NOW_TIMEOUT, join_all(questions.iter().map(|one| one.ask(term)))).await;
 }
 
 impl SideQuestion {
@@ -174,9 +190,10 @@ impl SideQuestion {
             let poolers = service.file.poolers.iter().filter(|pooler| pooler.agent == self.agent);
             let relays = service.findings(&self.region).filter(|one| one.name == finding::RELAY);
             let relay_ports = relays.flat_map(|one| &one.objects).filter_map(|port| port.parse().ok());
+            let Some(examine) = &service.file.examine else { return Some(None) };
             self.query(
                 service,
-                service.file.examine.as_ref()?,
+                examine,
                 &[
                     ("standby-host", value("host")),
                     ("standby-port", value("port")),
@@ -186,15 +203,21 @@ impl SideQuestion {
                     ("pooler-ports", &list_ports(poolers.map(|pooler| pooler.port))),
                 ],
             )
+            .map(Some)
         })?;
-        let (answer, login) =
-            tokio::join!(term.questions.query(Lane::Measurement, &self.agent, &query), self.try_login(term));
-        let mut answer = outputs(answer.ok()?).and_then(|outputs| {
+        let examine = async {
+            let Some(query) = &query else {
+                return Some(Ok([(finding::OUTPUT.into(), String::new())].into()));
+            };
+            term.questions.query(Lane::Measurement, &self.agent, query).await.ok().map(outputs)
+        };
+        let (answer, login, refusal) = tokio::join!(examine, self.try_login(term), self.try_prepare(term));
+        let mut answer = answer?.and_then(|outputs| {
             let missing = || {
                 format!("it has no output `{}`, which must be empty if it has found nothing", finding::OUTPUT)
             };
             let mut findings = Finding::parse_all(outputs.get(finding::OUTPUT).ok_or_else(missing)?)?;
-            findings.extend(login);
+            findings.extend(login.into_iter().chain(refusal));
             Ok(findings)
         });
         if let Ok(findings) = &mut answer {
@@ -216,6 +239,19 @@ impl SideQuestion {
         let answer = term.questions.query(Lane::Measurement, &sender, &query).await.ok()?;
         let text = format!("{sender} cannot log in as a client: {}", answer.message);
         (!answer.succeeded).then(|| Finding::new(FindingKind::Unfit, "client-login", &text))
+    }
+
+    /// Asks a replica what `baton ready` would ask it.
+    async fn try_prepare(&self, term: &LeaderTerm) -> Option<Finding> {
+        let mut query = self.read(term, |service| {
+            let is_candidate = service.may_take_over(&self.region) && service.follows(&self.region);
+            let side = service.file.side(&self.region).filter(|_| is_candidate)?;
+            let standby = [("standby-host", side.value("host")), ("standby-port", side.value("port"))];
+            self.query(service, &baton_pilot::own_prepare(service.file)?, &standby)
+        })?;
+        query.environment.insert("BATON_MODE".into(), "ready".into());
+        let why = outputs(term.questions.query(Lane::Measurement, &self.agent, &query).await.ok()?).err()?;
+        Some(Finding::new(FindingKind::Risk, "prepare", &format!("`prepare` would refuse a move: {why}")))
     }
 
     /// Reads the output of an attempt until that ends.

@@ -9,12 +9,14 @@ use baton_engine::readiness::{CheckResult, Scenario, Survey, Voter};
 use baton_identity::accept::Caller;
 use baton_plan::params::{is_region, site_regions, tidy_site};
 use baton_plan::ready::NO_REGION;
+use futures::future::join_all;
 use tonic::Status;
 
 use super::{Handled, OperatorService, format_regions, known_regions, no_plan};
 use crate::clock::wall_ms;
 use crate::grpc::{convert, view};
 use crate::leader::readiness::{MAX_PLANS, check, voters};
+use crate::leader::sides::examine_now;
 
 impl OperatorService {
     pub(super) async fn handle_get_readiness(
@@ -78,6 +80,10 @@ impl OperatorService {
         let term = self.require_leader()?;
         let (asked_ms, mut results) = (term.clock.now().time_ms, BTreeMap::new());
         for some in scenarios.chunks(MAX_PLANS) {
+            let services: BTreeSet<String> = self.cluster.read(|state| {
+                some.iter().filter_map(|one| state.owner_of_plan(&one.plan)).map(str::to_owned).collect()
+            });
+            join_all(services.iter().map(|name| examine_now(&term, name))).await;
             results.extend(check(&term, some.to_vec(), asked_ms).await.results);
         }
         // A leader that was replaced meanwhile has lost its agents, and the next one knows better.
