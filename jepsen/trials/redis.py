@@ -1,5 +1,6 @@
 """The driver `redis` in the setups of production. The stories of `scripts/failovers` have the faults of hosts and networks."""
 
+import json
 import re
 import shutil
 from collections.abc import Callable
@@ -27,6 +28,9 @@ group: Group[Store[Redis]] = Group("redis", redis.NEEDS, Store, Store.require_al
 @group.trial(with_redis("save ''"), suite=Suite.CI)
 def restarts_without_its_data(store: Store[Redis]) -> None:
     """A supervisor is faster than Baton, and the copy would fetch the empty data set at once. The server has just removed Baton's line."""
+    file = {"apiVersion": "baton/v1", "kind": "Service", "metadata": {"name": "shop"}, "spec": store.east.service([store.east, store.west])}
+    warnings = attempt(*store.cluster.command, "apply", "--dry-run", write_file("shop.json", json.dumps(file))).stderr
+    assert "restarts takes no writes" in warnings and "cuts off its replicas" in warnings, warnings
     store.manage()
     store.pause_client()
     store.east.ask("CONFIG", "REWRITE")

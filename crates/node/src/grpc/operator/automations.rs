@@ -19,7 +19,7 @@ use baton_pilot::HANG_LOSS_MS;
 use baton_plan::Automation;
 use baton_plan::automation::NotificationEvent;
 use baton_plan::automation::{Kind, When};
-use baton_plan::managed::ManagedSide;
+use baton_plan::managed::{Managed, ManagedSide};
 use baton_plan::plan::ParamKind;
 use baton_plan::since;
 use baton_plan::size::MAX_NAME_BYTES;
@@ -494,6 +494,21 @@ fn check_signal_size(name: &str, source: &str, labels: &BTreeMap<String, String>
     }
 }
 
+/// What the guarantees cost with a server whose restart may hide lost data, and whose replicas look like clients to a keeper.
+fn limits_of_driver(file: &Managed) -> Vec<String> {
+    let Some("redis" | "mysql") = file.driver.as_ref().and_then(|driver| driver.name.as_deref()) else {
+        return Vec::new();
+    };
+    let restart = "a primary that restarts takes no writes while the coordinators have no majority or the service \
+                   is paused, because only they can tell whether it has lost data";
+    let is_rescued = file.is_automatic && file.rescue.is_some();
+    let moves = if is_rescued { "an ungraceful move" } else { "a failover or an ungraceful move" };
+    let fence = (!file.sides.iter().all(ManagedSide::is_synchronous)).then(|| {
+        format!("closing the primary cuts off its replicas too, so {moves} loses the writes that they have not received")
+    });
+    [restart.to_owned()].into_iter().chain(fence).collect()
+}
+
 /// What a person must still do for a managed service: start its keepers, name its agents, and delete its earlier files.
 pub(super) fn managed_warnings(state: &State, name: &str) -> Vec<String> {
     let Some(service) = state.managed(name, state.stamp) else { return Vec::new() };
@@ -522,6 +537,7 @@ pub(super) fn managed_warnings(state: &State, name: &str) -> Vec<String> {
             "with an `rpo` below {least}, Baton asks a person before it replaces a primary that hangs"
         ));
     }
+    warnings.extend(limits_of_driver(file));
     warnings.extend(state.leftovers(name).into_iter().map(|id| {
         let command = id.kind.automation().map_or("plan", Kind::command);
         format!("{id} is not needed any more; remove its file, and run `baton {command} delete {}`", id.name)
