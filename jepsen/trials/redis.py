@@ -277,6 +277,24 @@ def flushed_and_full(store: Store[Redis]) -> None:
 
 
 @group.trial(with_redis())
+def crashes_after_a_flush(store: Store[Redis]) -> None:
+    """No `status` has written the lineage again, and the copy has no link by the time of its next one."""
+    store.manage()
+    stream = re.findall(r"master_replid:(\w+)", store.west.ask("INFO", "replication"))[0]
+    wait_for("a position in the present stream", lambda: stream in (store.west.data / "baton.lineage").read_text())
+    store.pause_client()
+    with frozen(*store.world.pids("east", "agent"), *store.world.pids("west", "agent")):
+        store.east.ask("FLUSHALL")
+        wait_for("the flush of the copy", lambda: not store.west.rows())
+        store.client.writes.clear()
+        store.east.kill()
+    store.client.turn.release()
+    store.swap()
+    wait_for("the failover", lambda: store.client.side() == "west")
+    store.await_whole()
+
+
+@group.trial(with_redis())
 def own_prepare_refuses(store: Store[Redis]) -> None:
     """The service has no `examine`. Only `baton ready` looks again within a minute."""
     verbs = {verb: f"baton driver redis {verb}" for verb in ("status", "start", "stop", "promote", "follow")}

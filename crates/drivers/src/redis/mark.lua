@@ -25,13 +25,21 @@ local function parse(text)
   }
 end
 
-local run_id, kept_text = kept:match("^(%S+) (.+)$")
+local run_id, kept_text = kept:gsub(" flushes=%d+$", ""):match("^(%S+) (.+)$")
+local kept_flushes, flushes = tonumber(kept:match(" flushes=(%d+)$") or 0), 0
+for calls in redis.call("INFO", "commandstats"):gmatch("cmdstat_flush%a+:calls=(%d+)") do
+  flushes = flushes + tonumber(calls)
+end
 
 -- A client may flush the key, and the server may evict it. The agent's copy counts if the server has not lost data since.
 local function find_mark()
   local stored, copy = parse(redis.call("GET", key) or ""), parse(kept_text or "")
-  local is_continued = copy and (is_primary and run_id == field("run_id") or is_linked and copy.replid == replid)
+  local is_same_process = run_id == field("run_id")
+  -- A replica without a link may also be empty because a full copy has failed.
+  local has_stream = is_linked or is_same_process and flushes > kept_flushes
+  local is_continued = copy and (is_primary and is_same_process or has_stream and copy.replid == replid)
   if is_continued and (not stored or stored.position < copy.position) then
+    flushes = kept_flushes
     return copy
   end
   return stored or {text = "", lineage = "none", position = 0, committed = 0}
@@ -68,7 +76,7 @@ end
 
 -- The agent's copy names the former process until this one has a role again.
 local has_restarted = not is_primary and mark.writer == region and run_id ~= field("run_id")
-local to_keep = has_restarted and kept or field("run_id") .. " " .. mark.text
+local to_keep = has_restarted and kept or field("run_id") .. " " .. mark.text .. (flushes > 0 and " flushes=" .. flushes or "")
 
 return {is_primary and 1 or 0, is_linked and 1 or 0, mark.writer == region and 1 or 0, has_restarted and 1 or 0, mark.lineage, position, mark.committed, to_keep,
   has_changed and 1 or 0, field("aof_enabled")}
