@@ -386,6 +386,19 @@ fn a_fallback_replaces_a_closed_primary_that_is_back_without_its_agent() {
 }
 
 #[test]
+fn the_page_about_a_closed_primary_without_any_agent_names_the_way_out() {
+    let mut world = delayed_fallback();
+    world.wait(20_000);
+    assert!([Fault::Repair(1), Fault::KillAgent(1)].into_iter().all(|fault| world.strike(fault)));
+    world.until(|world| world.decisions[0].question.is_some());
+    let text = &world.decisions[0].question.as_ref().unwrap().text;
+    assert!(text.contains("The host in west answers. Start its agent"), "{text}");
+    world.strike(Fault::Repair(1));
+    world.until(|world| world.commits(1));
+    assert_eq!(world.ledger.lost_ms, 0);
+}
+
+#[test]
 fn a_new_leader_and_a_new_keeper_add_nothing_to_the_loss_of_a_fallback() {
     let mut world = delayed_fallback();
     world.wait(60_000);

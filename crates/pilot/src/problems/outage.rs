@@ -33,8 +33,18 @@ pub(super) fn outage<'a>(facts: &Facts<'a>, why: Why<'a>) -> Option<Concern> {
         .into_iter()
         .chain(failure.map(|(_, why)| why))
         .chain(facts.service.record.rescue_shortfall())
-        .chain(text);
+        .chain(text)
+        .chain(awaited_agent(facts));
     Some(concern(needs_person.unwrap_or(is_late || is_failing), Vec::from_iter(sentences).join(". "), next))
+}
+
+/// The way out that loses nothing, if the host of a closed primary is back without its agent.
+fn awaited_agent(facts: &Facts<'_>) -> Option<String> {
+    let (service, primary) = (&facts.service, facts.primary);
+    let is_back = service.has_keeper(primary) && service.asked_agent(primary).is_none();
+    (is_back && facts.ports(primary) == Ports::Closed && facts.moving().is_none()).then(|| {
+        format!("The host in {primary} answers. Start its agent, and Baton opens that side again if it has all data")
+    })
 }
 
 /// Whether a side has just come back, or a new leader has not asked it yet. A question would name a remedy that is not needed.
