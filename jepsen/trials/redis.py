@@ -295,6 +295,22 @@ def crashes_after_a_flush(store: Store[Redis]) -> None:
 
 
 @group.trial(with_redis())
+def lost_after_its_restart(store: Store[Redis]) -> None:
+    """The host dies while the copy is closed, and waits for the data of the primary's new process."""
+    store.manage()
+    store.east.config.write_text(f"{store.east.config.read_text()}repl-diskless-sync-delay 60\n")
+    store.pause_client()
+    store.east.by_hand("stop")
+    store.client.turn.release()
+    wait_for("a closed copy", lambda: store.show()["lease"]["keepers"] == {"east": "open", "west": "closed"})
+    store.world.power_off("east")
+    store.swap()
+    wait_for("the failover", lambda: store.client.side() == "west")
+    store.client.writes[:] = [write for write in store.client.writes if write.side == "west"]
+    store.boot("east")
+
+
+@group.trial(with_redis())
 def own_prepare_refuses(store: Store[Redis]) -> None:
     """The service has no `examine`. Only `baton ready` looks again within a minute."""
     verbs = {verb: f"baton driver redis {verb}" for verb in ("status", "start", "stop", "promote", "follow")}

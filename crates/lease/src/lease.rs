@@ -401,6 +401,14 @@ impl Lease {
         }
     }
 
+    /// As [`Lease::close`], but a follower can stay a candidate.
+    pub fn close_as_fallback(&mut self, side: Side, now_ms: u64) {
+        if self.permit().is_some_and(|permit| permit.followers.contains(side)) {
+            self.fallbacks = self.fallbacks | side.into();
+        }
+        self.close(side, now_ms);
+    }
+
     /// Gives the permit a new number, so that the keeper of a side must confirm it once more. A permit that is ending stays as it is.
     pub fn reconfirm(&mut self, side: Side, now_ms: u64) {
         let is_settled = |permit: &Permit| {

@@ -101,6 +101,8 @@ enum Disturbance {
     RemoveSide(Side),
     /// The host is retired. Another one boots with its disk, and with a keeper that has just learnt the service.
     ReplaceHost(Side),
+    /// A follower is closed for its rebuild, and stays a candidate.
+    CloseFollower(Side),
 }
 
 /// Each permit with the side that was asked, or `None` for the leader.
@@ -445,6 +447,11 @@ impl Search {
                 host.id.journal.push('*');
                 self.reboot(world, side);
             }
+            Disturbance::CloseFollower(side) => {
+                let place = world.place(side).filter(|_| world.claimed.is_none())?;
+                world.lease.permit().filter(|permit| permit.followers.contains(place))?;
+                world.lease.close_as_fallback(place, 0);
+            }
             Disturbance::NewLeader => self.elect(world),
             Disturbance::AskDeposedLeader(side) => {
                 let permit = self.backup.permit().filter(|_| self.breaks(Broken::DeposedLeaderRenews))?;
@@ -539,6 +546,7 @@ impl Model for Search {
                 ChangeFitness,
                 RemoveSide,
                 ReplaceHost,
+                CloseFollower,
             ];
             disturbances.extend(own.map(|disturbance| disturbance(side)));
             let others = Sides::from_iter(0..world.hosts.len()) - side;

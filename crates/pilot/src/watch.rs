@@ -71,8 +71,8 @@ pub fn can_take_over(state: &State, name: &str, region: &str, now: Stamp) -> Opt
     let is_copy = side.relation == Relation::Copy && is_standby && is_close();
     // The permit moves before the promotion begins, so the old primary is the first fallback.
     let is_fallback = || {
-        !service.is_open(region)
-            && (service.primary() == Some(region) || service.fallback_loss_ms(region).is_some())
+        !service.is_open(region) && service.primary() == Some(region)
+            || service.fallback_loss_ms(region).is_some()
     };
     Some(
         service.record.pause.is_none()

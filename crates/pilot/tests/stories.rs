@@ -399,6 +399,22 @@ fn the_page_about_a_closed_primary_without_any_agent_names_the_way_out() {
 }
 
 #[test]
+fn a_replica_replaces_a_primary_that_is_lost_after_its_promotion_in_place() {
+    let mut world = World::new(Setting::Guarded, &ROWS);
+    assert!(world.strike(Fault::Crash(0)));
+    world.until(|world| world.accepts(0));
+    // A real replica needs a full copy to reach the new lineage.
+    world.hosts[1].server.source = None;
+    for ticks in 0..10 {
+        let mut lost = world.clone();
+        assert!(lost.strike(Fault::PowerOff(0)));
+        lost.wait(60_000);
+        assert!(lost.commits(1) && lost.ledger.harm.is_none(), "{ticks}: {:?}", lost.decisions);
+        world.tick();
+    }
+}
+
+#[test]
 fn a_new_leader_and_a_new_keeper_add_nothing_to_the_loss_of_a_fallback() {
     let mut world = delayed_fallback();
     world.wait(60_000);

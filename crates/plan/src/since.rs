@@ -394,4 +394,6 @@ changes! {
     RENEWAL_GAPS = 8 => records_renewal_gaps;
     /// A fallback gets the log of the primary that it replaces, and its loss then counts from its position there.
     RESCUED_FALLBACKS = 8 => rescues_fallbacks;
+    /// A replica that is closed after a promotion in place stays a candidate of the lease.
+    CLOSED_CANDIDATES = 8 => keeps_closed_candidates;
 }

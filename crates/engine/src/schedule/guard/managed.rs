@@ -267,8 +267,11 @@ impl Judge<'_> {
 
     fn close(&self, region: &str) -> Result<(), Verdict> {
         let is_lost = self.service.is_declared_lost(region);
+        let is_fallback =
+            self.service.rules.keeps_closed_candidates() && self.service.fallback_loss_ms(region).is_some();
+        let end = if is_fallback { Lease::close_as_fallback } else { Lease::close };
         let close = |lease: &mut Lease, side, now_ms| {
-            lease.close(side, now_ms);
+            end(lease, side, now_ms);
             if is_lost && matches!(lease.ending(side), Progress::Blocked(_)) {
                 lease.declare_off(side, now_ms);
             }
