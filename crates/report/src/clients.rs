@@ -31,16 +31,23 @@ pub fn format_receipt(outage: &Outage) -> String {
             format!("{} of log were rescued from the old primary", format_size(outage.rescued_bytes))
         }),
     );
-    parts.extend(outage.has_promoted.then(|| match outage.announced_loss_ms {
-        Some(0) => "Baton announced that nothing is lost".to_owned(),
-        Some(ms) => format!("at most {} were announced", describe(ms)),
-        None => "an unknown loss was announced".to_owned(),
-    }));
+    parts.extend(
+        outage.has_promoted.then(|| format_announcement(outage.announced_loss_ms, outage.ended_at.is_none())),
+    );
     let mut text = parts.join("; ");
     if outage.has_promoted && !outage.further_losses.is_empty() {
         text += &format!(", apart from {}", outage.further_losses.join(" and "));
     }
     text
+}
+
+fn format_announcement(loss_ms: Option<u64>, is_open: bool) -> String {
+    match loss_ms {
+        Some(0) if is_open => "a further move may still lose writes".to_owned(),
+        Some(0) => "Baton announced that nothing is lost".to_owned(),
+        Some(ms) => format!("at most {} were announced", describe(ms)),
+        None => "an unknown loss was announced".to_owned(),
+    }
 }
 
 /// The share of the measured time in which the service was not down, rounded down, as in `99.997 %`.
@@ -50,5 +57,16 @@ pub fn format_availability(Availability { watched_ms, down_ms, unmeasured_ms, ..
     match 100_000_u128.saturating_sub(down) {
         100_000 => "100 %".to_owned(),
         share => format!("{}.{:03} %", share / 1000, share % 1000),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_outage_that_has_ended_has_lost_nothing() {
+        let is_lossless = |is_open| format_announcement(Some(0), is_open).contains("nothing is lost");
+        assert_eq!([true, false].map(is_lossless), [false, true]);
     }
 }
