@@ -233,6 +233,13 @@ impl Release<'_> {
             // Nothing waits on a standby.
             if is_standby {
                 synchronous::resume_waits(file);
+                let is_batons = |value: &str| Awaited::parse(value).regions().is_some();
+                let former = self.replaced.get(STANDBY_NAMES);
+                if file.remove(|name, value| name == STANDBY_NAMES && is_batons(value)).is_some()
+                    && !former.is_empty()
+                {
+                    file.set(STANDBY_NAMES, former);
+                }
             }
             file.remove(|name, value| {
                 name.starts_with("baton.")
@@ -293,6 +300,19 @@ mod tests {
             ("ANY 1 (baton_west)", "FIRST 1 (db2, db3)", &["baton_west"], "ANY 1 (baton_west)"),
         ] {
             assert_eq!(restorable(present, wanted, receivers.iter().copied()), expected);
+        }
+    }
+
+    #[test]
+    fn a_standby_keeps_none_of_the_names_that_baton_has_waited_for() {
+        for (former, expected) in [("db1", "synchronous_standby_names = 'db1'\n"), ("", "")] {
+            let scratch = Scratch::with("data/PG_VERSION data/standby.signal");
+            let side = &scratch.side;
+            let settings = "baton.synchronous_standby_names = 'ANY 1 (baton_west)'\n";
+            std::fs::write(side.file("postgresql.auto.conf"), settings).unwrap();
+            let replaced = Replaced([(STANDBY_NAMES.into(), former.into())].into());
+            Release { side, replaced, remains: Vec::new() }.finish().unwrap();
+            assert_eq!(scratch.text("data/postgresql.auto.conf"), expected);
         }
     }
 
