@@ -96,6 +96,23 @@ def rescued_beside_an_archive(world: World) -> None:
     rescue_new_primary(Store(world, ArchivingPostgres))
 
 
+@group.trial(needs=tuple(postgres.NEEDS))
+def crashed_primary(world: World) -> None:
+    """The old primary has had no `stop`, and still starts as a standby."""
+    store = Store(world, postgres.Postgres)
+    manage(store)
+    world.stall("west", store.west.port, ["east"])
+    store.east.spoil()
+    wait_for("writes in west", lambda: store.client.side() == "west")
+    store.east.mend()
+    store.west.spoil()
+    wait_for("writes in east", lambda: store.client.side() == "east")
+    world.unstall()
+    store.west.mend()
+    store.cluster.retry("status", "--strict")
+    require_same_rows(store.east, store.west)
+
+
 group.add("rescued-postgres", lambda world: rescue_new_primary(Store(world, postgres.Postgres)), needs=tuple(postgres.NEEDS))
 group.add("rescued-mysql", lambda world: rescue_new_primary(Store(world, mysql.MySql)), needs=tuple(mysql.NEEDS))
 group.add("three-sides", lambda world: lose_new_primary(world, [postgres.Postgres(region) for region in REGIONS]), needs=tuple(postgres.NEEDS))

@@ -9,7 +9,9 @@ use super::import::withdraw;
 use super::launcher::Launcher;
 use super::server::Phase;
 use super::side::{STANDBY_SIGNAL, Side};
+use super::stop::clear_targets;
 use crate::exit::refuse;
+use crate::host::files;
 use crate::rescue::IMPORTED;
 use crate::runtime::{sleep, wait_until};
 
@@ -31,10 +33,22 @@ pub(super) fn start(side: &Side) -> Result<()> {
     forget_rebuild(side)?;
     ServerDirectory::all(side)?.iter().try_for_each(ServerDirectory::empty_trash)?;
     launcher.remove_temporary_settings();
+    if is_former_primary(side) {
+        clear_targets(&launcher)?;
+        files::touch(&side.file(STANDBY_SIGNAL))?;
+    }
     if side.file(IMPORTED).exists() && side.file(STANDBY_SIGNAL).exists() && !replays_its_log(&launcher)? {
         withdraw(side)?;
     }
     launcher.start(None, || Ok(()))
+}
+
+/// A primary that has crashed got no `stop`. As a primary, it could not be a fallback.
+fn is_former_primary(side: &Side) -> bool {
+    let addresses = side.values.primary().ok().zip(side.values.address().ok());
+    addresses.is_some_and(|(primary, own)| !primary.host.is_empty() && primary != own)
+        && side.server().is_ok_and(|server| server.is_none())
+        && [STANDBY_SIGNAL, "recovery.signal"].iter().all(|name| !side.file(name).exists())
 }
 
 /// Starts a standby, and tells whether it survives its replay. That goes on after the server has let clients in.
