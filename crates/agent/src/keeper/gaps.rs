@@ -16,7 +16,16 @@ pub(super) struct Gaps(Vec<(u64, u64)>);
 impl Gaps {
     /// Notes that an answer has replaced the renewal which was asked for at `asked_ms`.
     pub(super) fn note_answer(&mut self, asked_ms: u64, now_ms: u64) {
-        self.0.push((now_ms.saturating_sub(asked_ms), now_ms));
+        // After a cut, several old requests get their answers. The first one ends the longest gap.
+        let lasted_ms = now_ms.saturating_sub(asked_ms);
+        if self
+            .0
+            .iter()
+            .any(|(own_ms, ended_ms)| lasted_ms <= *own_ms && asked_ms + RENEW_INTERVAL_MS < *ended_ms)
+        {
+            return;
+        }
+        self.0.push((lasted_ms, now_ms));
         self.0.retain(|(lasted_ms, ended_ms)| *lasted_ms >= MIN_GAP_MS && now_ms < ended_ms + MAX_AGE_MS);
         self.0.sort_by_key(|gap| Reverse(*gap));
         self.0.truncate(MAX_GAPS);
@@ -34,6 +43,14 @@ impl Gaps {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn one_cut_is_one_gap() {
+        let mut gaps = Gaps::default();
+        gaps.note_answer(0, 3400);
+        gaps.note_answer(1000, 3500);
+        assert_eq!(gaps.report(3500), [Lapse::new(3400, 100)]);
+    }
 
     #[test]
     fn the_longest_gaps_of_the_last_hour_are_reported() {
