@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use baton_client::view::{Health, ReadinessProblem, RenewalGap, Service, ServiceState};
-use baton_plan::duration::describe;
+use baton_client::view::{Health, ReadinessProblem, Service, ServiceState};
 
 /// A headline names this many services, and counts more.
 const MAX_NAMED: usize = 3;
@@ -15,12 +14,6 @@ const PHRASES: [(Health, &str, &str); 5] = [
     (Health::Paused, "is paused", "are paused"),
     (Health::Serving, "is serving", "are serving"),
 ];
-
-/// A gap between renewals, and the lease that would have covered it.
-pub fn describe_gap(gap: &RenewalGap) -> String {
-    let lease = gap.covering_ms.map_or("no lease".to_owned(), |ms| format!("a lease of {}", describe(ms)));
-    format!("{} without a renewal until {}; {lease} covers that", describe(gap.lasted_ms), gap.ended_at)
-}
 
 /// A health of a newer release counts as unknown.
 fn rank(service: &Service) -> usize {

@@ -2,9 +2,9 @@
 
 use std::fmt::Write as _;
 
-use baton_client::view::{Health, Service, ServiceDetails, ServiceLimits, ServiceList};
+use baton_client::view::{Health, RenewalGap, Service, ServiceDetails, ServiceLimits, ServiceList};
 use baton_plan::duration::describe;
-use baton_report::services::{describe_gap, describe_side, remedy};
+use baton_report::services::{describe_side, remedy};
 use baton_report::{format_availability, format_receipt};
 use owo_colors::Style;
 use serde::Serialize;
@@ -18,6 +18,11 @@ const MAX_OUTAGES: usize = 10;
 /// A service after `baton service set`.
 #[derive(Debug, Serialize)]
 pub(crate) struct ServiceSet(pub(crate) ServiceDetails);
+
+fn format_gap(gap: &RenewalGap) -> String {
+    let lease = gap.covering_ms.map_or("no lease".to_owned(), |ms| format!("a lease of {}", describe(ms)));
+    format!("{} without a renewal until {}; {lease} covers that", describe(gap.lasted_ms), gap.ended_at)
+}
 
 impl Data for ServiceList {
     fn table(&self) -> String {
@@ -49,7 +54,7 @@ impl Data for ServiceDetails {
         let change = service.changed_by.as_ref().zip(service.changed_at);
         let keepers = service.lease.iter().flat_map(|lease| &lease.keepers);
         let keepers = Vec::from_iter(keepers.map(|(region, state)| format!("{region} {state}")));
-        let gap = |place: usize| Some(describe_gap(service.lease.as_ref()?.gaps.get(place)?));
+        let gap = |place: usize| Some(format_gap(service.lease.as_ref()?.gaps.get(place)?));
         let fields = [
             ("health:", Some(format_health(service))),
             (

@@ -1,6 +1,7 @@
 //! The page of a service: its health, its sides, its outages, and the decisions about it.
 
 pub(crate) mod decisions;
+mod gaps;
 mod outages;
 mod sides;
 
@@ -84,6 +85,7 @@ impl Data {
             sides::render(service),
             outages::render(service),
             decisions::render(service, forms),
+            gaps::render(service.lease.as_ref().map_or(&[], |lease| &lease.gaps)),
             render_poolers(service),
             self.render_needs(),
             render_recoveries(service),
@@ -95,13 +97,14 @@ impl Data {
             parts.iter_mut().filter(|part| part.id != "lead").for_each(Part::clear);
         }
         let arrange = |parts: &[maud::Markup]| {
-            let [stale, lead, trouble, sides, outages, decisions, poolers, needs, recoveries, file] = parts
+            let [stale, lead, trouble, sides, outages, decisions, gaps, poolers, needs, recoveries, file] =
+                parts
             else {
                 return html! {};
             };
             html! {
                 (stale) (lead) (trouble)
-                div class="half service" { div class="stack" { (sides) (outages) } div class="stack" { (decisions) (poolers) (needs) (recoveries) (file) } }
+                div class="half service" { div class="stack" { (sides) (outages) } div class="stack" { (decisions) (gaps) (poolers) (needs) (recoveries) (file) } }
             }
         };
         RenderedPage { arrange, ..RenderedPage::new(&title, parts) }

@@ -1,7 +1,7 @@
 //! Draws the sides of a service, who follows whom, the lease and the canaries.
 
 use baton_client::view::{Service, ServiceLease, ServiceSide};
-use baton_report::services::{Duty, describe_gap, describe_side, may_be_down};
+use baton_report::services::{Duty, describe_side, may_be_down};
 use maud::{Markup, html};
 
 use crate::badge::{Badge, duty_badge};
@@ -79,10 +79,6 @@ fn render_lease(lease: &ServiceLease, region: &str) -> Markup {
         @if lease.holder.as_deref() == Some(region) {
             dt { "Lease" }
             dd { (lease.summary) }
-            @if !lease.gaps.is_empty() {
-                dt { "Longest gaps" }
-                dd { @for gap in &lease.gaps { p { (describe_gap(gap)) } } }
-            }
         }
         dt { "Keeper" }
         dd { @match lease.keepers.get(region).map(String::as_str) { Some("open") => "lets clients in", Some("closed") => "refuses clients", _ => "is not heard" } }
