@@ -170,7 +170,7 @@ fn advise_despite<'a>(
 fn explain_fence(facts: &Facts<'_>, next: &Next<'_>) -> String {
     match next {
         Next::CheckKeeper(region) => format!(
-            ". The host in {region} answers, but its keeper does not. If that cannot start, switch the host off, and record that"
+            ". The keeper in {region} is silent, and its host may still run. If the keeper cannot start, switch the host off, and record that"
         ),
         Next::DeclareOff(_, region) if facts.service.has_gap(region) => {
             format!(
