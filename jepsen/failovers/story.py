@@ -68,6 +68,8 @@ def parse_steps(text: str, layout: Layout) -> list[list[str]]:
         pattern, rule = rules[verb]
         if not re.fullmatch(pattern, " ".join(words)) or len(set(words)) < len(words):
             raise ValueError(f"cannot read {step!r}; {rule}")
+        if verb == "loss" and float(words[-1]) > 100:
+            raise ValueError(f"{step!r} is impossible; a link loses at most 100 percent of its packets")
         is_idle = {"idle": True, "busy": False}.get(verb, is_idle)
         if is_idle and NEED_CLIENTS & {verb, *words}:
             raise ValueError(f"{step!r} watches the clients, which are idle by then; put `busy` before it")
