@@ -349,10 +349,6 @@ impl Side {
         let facts = |side: &Side| (side.keeper.clone(), side.is_open(), side.hears(source));
         let before = facts(self);
         self.answered_ms[source as usize] = Some(now_ms());
-        let is_later = self.keeper.permit().is_some_and(|own| own.number < permit.number);
-        if is_later && self.origin.is_replaced(self.keeper.id(), &permit) {
-            self.give_way()?;
-        }
         if matches!(source, Source::Leader) {
             self.lapses.note_leader();
         }
@@ -366,6 +362,10 @@ impl Side {
     }
 
     fn follow(&mut self, permit: Permit, timer: Option<Timer>) -> anyhow::Result<()> {
+        let is_later = self.keeper.permit().is_some_and(|own| own.number < permit.number);
+        if is_later && self.origin.is_replaced(self.keeper.id(), &permit) {
+            self.give_way()?;
+        }
         // A later request may have restarted the slot.
         let timer = timer.filter(|timer| self.timers[usize::from(timer.slot)] == Some(*timer));
         let is_new = self.keeper.permit() != Some(&permit);
