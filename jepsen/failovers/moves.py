@@ -10,7 +10,7 @@ from lab.system import wait_for
 from lab.world import ADDRESS, World
 
 # Patroni steers no pooler, so a balancer that asks it stands behind the pooler.
-BALANCER = "listen shop\n bind 127.0.0.1:5000\n option httpchk GET /primary\n default-server check port 8008 inter 200ms fall 1 rise 1 on-marked-down shutdown-sessions\n"
+BALANCER = "listen shop\n bind 127.0.0.1:5000\n option httpchk GET /primary\n timeout check 2s\n default-server check port 8008 inter 200ms fall 1 rise 1 on-marked-down shutdown-sessions\n"
 
 
 def measure(system: str, count: int, is_far: bool, world: World) -> list[str]:
