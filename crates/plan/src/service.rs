@@ -14,7 +14,7 @@ use crate::plan::{Command, Param, ParamKind, Plan};
 use crate::reference::Template;
 use crate::stored::{since_5, since_6};
 
-/// How long a lease may last.
+/// A shorter lease would not survive one lost renewal. With a longer one, people would be called before it has run out.
 pub const LEASE_MS: RangeInclusive<u64> = 3000..=20_000;
 
 /// Something that is active in some of its regions.

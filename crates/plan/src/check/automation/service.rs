@@ -19,7 +19,6 @@ use crate::service::{LEASE_MS, Service, ServiceCheck};
 const MAX_NAMES: u32 = 64;
 const DEFAULT_INTERVAL_MS: u64 = 10_000;
 pub(super) const MIN_INTERVAL_MS: u64 = 1000;
-/// A shorter lease would not survive one lost renewal. With a longer one, people would be called before it has run out.
 
 pub(super) fn read(spec: Field<'_>, about: Option<About>, plan: Option<Plan>) -> Option<Service> {
     let fields = spec.fields(&SERVICE_SPEC)?;
