@@ -13,7 +13,8 @@ fuzz_target!(|text: &str| {
         match serde_json::from_str::<Report>(line) {
             Ok(report) => {
                 keeper.answer(&report, now_ms);
-                for permit in [report.status.permit.clone(), leader.answer(&lease, report, now_ms)]
+                leader.hear(&lease, report.clone(), now_ms);
+                for permit in [report.status.permit.clone(), leader.answer(&lease, &report.status, now_ms)]
                     .into_iter()
                     .flatten()
                 {
