@@ -165,6 +165,10 @@ impl World {
                 if !self.register_database() {
                     return false;
                 }
+                // A side that is added again is a new one, and gets a turn of its own in a restart.
+                if !self.hosts[side].is_off {
+                    self.hosts[side].maintained_ms.clear();
+                }
             }
             // Nothing that a removed side does concerns Baton.
             PromoteByHand(side)
