@@ -51,9 +51,7 @@ def count_two_writers_s(writes: list[Write]) -> int:
         after = bisect.bisect(others, write.acknowledged)
         return 0 < after < len(others) and others[after] - others[after - 1] < 1
 
-    enclosed = [one.acknowledged for one in writes if is_enclosed(one)]
-    first = min(enclosed, default=0)
-    return len({int(at - first) for at in enclosed})
+    return len({int(one.acknowledged) for one in writes if is_enclosed(one)})
 
 
 def group_losses(writes: list[Write], lost: set[Write]) -> list[list[Write]]:
