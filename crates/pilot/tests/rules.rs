@@ -459,3 +459,20 @@ fn a_restart_of_the_primary_together_with_its_agent_moves_nothing() {
     world.wait(20_000);
     assert!(world.commits(0) && world.state.runs.keys().all(|run| !run.contains("move")));
 }
+
+#[test]
+fn a_fallback_outlasts_two_promotions_in_place() {
+    let serves = |version| {
+        let mut world = World::in_version(version, Setting::Guarded, &ROWS);
+        world.hosts[1].server.source = None;
+        for _ in 0..2 {
+            assert!(world.strike(Crash(0)) && world.strike(Supervisor(0)));
+            world.until(|world| world.commits(0) && world.state.managed_move("shop").is_none());
+        }
+        assert!(world.strike(PowerOff(0)));
+        world.wait(60_000);
+        assert_eq!(world.ledger.harm, None);
+        world.commits(1)
+    };
+    assert_eq!([since::KEPT_FALLBACKS - 1, since::KEPT_FALLBACKS].map(serves), [false, true]);
+}

@@ -396,4 +396,6 @@ changes! {
     RESCUED_FALLBACKS = 8 => rescues_fallbacks;
     /// A replica that is closed after a promotion in place stays a candidate of the lease.
     CLOSED_CANDIDATES = 8 => keeps_closed_candidates;
+    /// A fallback stays one through a further promotion in place.
+    KEPT_FALLBACKS = 8 => keeps_fallbacks;
 }

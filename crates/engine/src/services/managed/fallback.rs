@@ -35,8 +35,11 @@ impl ManagedService<'_> {
 
     /// How long ago a side last had all writes. Unlike its loss, this includes the time since the fence.
     fn age_of_data_ms(&self, region: &str) -> Option<u64> {
-        if self.loss_ms(region)? == 0 {
-            return Some(0);
+        match self.loss_ms(region) {
+            Some(0) => return Some(0),
+            Some(_) => {}
+            None if self.rules.keeps_fallbacks() && self.record.has_kept_data(region) => {}
+            None => return None,
         }
         let later = Stamp { time_ms: self.now.time_ms + 1, ..self.now };
         self.record.loss_ms(region, later).or_else(|| self.record.fallback_loss_ms(region, later))
