@@ -30,7 +30,7 @@ pub(crate) enum Rule {
 }
 
 /// The table.
-pub const ROWS: [Row; 18] = [
+pub const ROWS: [Row; 19] = [
     Row { name: "find the first primary", rule: Rule::Service(primary::find_primary) },
     Row { name: "end a promotion that stands still", rule: Rule::Service(primary::end_promotion) },
     Row { name: "stop a fenced primary", rule: Rule::Service(primary::stop_fenced_primary) },
@@ -45,6 +45,7 @@ pub const ROWS: [Row; 18] = [
     Row { name: "continue a restart", rule: Rule::Service(crate::restart::row) },
     Row { name: "close a second primary", rule: Rule::Side(sides::close_primary) },
     Row { name: "stop a second primary", rule: Rule::Side(sides::stop_primary) },
+    Row { name: "close a lost primary", rule: Rule::Side(sides::close_lost_primary) },
     Row { name: "prepare a fallback", rule: Rule::Side(sides::prepare_fallback) },
     Row { name: "start a copy", rule: Rule::Side(sides::start_copy) },
     Row { name: "let a side follow", rule: Rule::Side(sides::follow) },

@@ -54,6 +54,8 @@ pub(crate) enum Why<'a> {
     CopiesChanged,
     Restarting,
     SecondPrimary,
+    /// The lease of the primary has run out, and this side needs its permit to end.
+    LostPrimary,
     /// The new primary is lost, and this side has the data from before its promotion.
     Fallback,
     /// The primary's permit depends on this copy, so it cannot be closed for a start yet.

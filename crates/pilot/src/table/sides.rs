@@ -39,15 +39,34 @@ pub(super) fn stop_primary<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
     }
 }
 
+/// Until the permit has ended, each new leader must assume a further renewal, and so a larger loss of a fallback.
+/// A witness cannot start before, and waiting could not end the new permit that its start needs.
+pub(super) fn close_lost_primary<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
+    let is_awaited = facts.ports(facts.primary) == Ports::RunOut
+        && (facts.service.needs_fallback(region) && facts.may_fail_over()
+            || is_stopped_copy(facts, region) && is_witness(facts, region));
+    if is_awaited { Verdict::act(Order::Close(facts.primary.into()), Why::LostPrimary) } else { Pass }
+}
+
+fn is_stopped_copy(facts: &Facts<'_>, region: &str) -> bool {
+    let record = facts.service.record;
+    let was_copy = match facts.side(region).relation {
+        Relation::Copy => true,
+        Relation::Stale => record.has_lineage(region) && !record.is_promoting(),
+        _ => false,
+    };
+    was_copy && facts.is(region, Role::Stopped)
+}
+
+fn is_witness(facts: &Facts<'_>, region: &str) -> bool {
+    facts.holds_permit(facts.primary) && facts.service.is_witness(region)
+}
+
 pub(super) fn prepare_fallback<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
     if !facts.service.needs_fallback(region) {
         return Pass;
     }
     match cancel_obsolete(facts, region) {
-        // Until the permit has ended, each new leader must assume a further renewal, and so a larger loss.
-        _ if facts.ports(facts.primary) == Ports::RunOut && facts.may_fail_over() => {
-            Verdict::act(Order::Close(facts.primary.into()), Why::Fallback)
-        }
         Some(verdict) => verdict,
         None if facts.is(region, Role::Stopped) => run(facts, Job::Start, region, Why::Fallback),
         None => Pass,
@@ -56,25 +75,15 @@ pub(super) fn prepare_fallback<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'
 
 /// It does not wait for a primary, because the copy may have to take over.
 pub(super) fn start_copy<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
-    let (record, side) = (facts.service.record, facts.side(region));
-    let was_copy = match side.relation {
-        Relation::Copy => true,
-        Relation::Stale => record.has_lineage(region) && !record.is_promoting(),
-        _ => false,
-    };
-    if !was_copy || !facts.is(region, Role::Stopped) {
+    if !is_stopped_copy(facts, region) {
         return Pass;
     }
-    let is_broken = side.position().is_none()
+    let is_broken = facts.side(region).position().is_none()
         || facts.has_just_failed(Job::Start, region)
         || facts.streak(Job::Start, region).len() >= MAX_STARTS;
-    // A start closes the copy with a new permit. Waiting could not end that one, if its holder is gone and never confirms it.
-    let is_witness = facts.holds_permit(facts.primary) && facts.service.is_witness(region);
     if is_broken && facts.is_sound() {
         Pass
-    } else if is_witness && facts.ports(facts.primary) == Ports::RunOut {
-        Verdict::act(Order::Close(facts.primary.into()), Why::Witness)
-    } else if is_witness {
+    } else if is_witness(facts, region) {
         Wait(Why::Witness)
     } else if facts.age_ms(region) < RESTART_GRACE_MS {
         Wait(Why::Stopped)
