@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::data::copies::DataLoss;
-use crate::log::{Decision, Moment, MoveRequest, MoveResult, Request, ServiceMove, Stamp, chain};
+use crate::log::{Decision, Mode, Moment, MoveRequest, MoveResult, Request, ServiceMove, Stamp, chain};
 use crate::run::scope;
 use crate::run::state::Run;
 use crate::run::view::calls::Call;
@@ -177,12 +177,17 @@ impl State {
             })
         };
         if self.services.is_managed(&one.service) && run.is_none_or(|run| !run.status.has_ended()) {
-            return Vec::from_iter(
-                one.from
-                    .as_ref()
-                    .and(one.to.as_ref())
-                    .and_then(|to| self.managed_loss(&one.service, to, now_wall_ms)),
-            );
+            let to = one.from.as_ref().and(one.to.as_ref());
+            let estimate = to.and_then(|to| self.managed_loss(&one.service, to, now_wall_ms));
+            // A graceful move waits for the last write, unless a person has accepted a loss beyond the objective.
+            let is_lossless = |estimate: &DataLoss| {
+                let accepts = self.managed_move(&one.service).map(|(_, task)| task.acceptance.is_some());
+                let is_close = estimate.ms.is_some() && estimate.ms <= estimate.objective_ms;
+                one.mode == Mode::Graceful && accepts.map_or(is_close, |accepts| !accepts)
+            };
+            let estimate =
+                estimate.map(|own| if is_lossless(&own) { DataLoss { ms: Some(0), ..own } } else { own });
+            return Vec::from_iter(loss(&one.service).filter(|_| run.is_some()).or(estimate));
         } else if self.services.is_managed(&one.service) {
             return Vec::from_iter(loss(&one.service));
         }
