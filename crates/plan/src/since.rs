@@ -398,4 +398,6 @@ changes! {
     CLOSED_CANDIDATES = 8 => keeps_closed_candidates;
     /// A fallback stays one through a further promotion in place.
     KEPT_FALLBACKS = 8 => keeps_fallbacks;
+    /// The run of a restart says that its exception is `maintain`.
+    NAMED_MAINTENANCE = 8 => names_failed_maintenance;
 }

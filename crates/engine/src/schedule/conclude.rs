@@ -115,6 +115,7 @@ impl Transition<'_> {
         }
         self.end_moves(status);
         let task = self.task();
+        let maintains = task.as_ref().is_some_and(|(_, task)| task.is_for_restart);
         self.end_task(status);
         self.note_in_outages(task);
         self.run.status = status;
@@ -124,7 +125,11 @@ impl Transition<'_> {
             if self.rules.credits_drills() && self.run.objective.is_open() {
                 self.run.objective = Objective::Kept;
             }
-            self.run.reason = (self.run.exceptions > 0).then(|| "with exceptions".to_owned());
+            let reason = match maintains && self.rules.names_failed_maintenance() {
+                true => "with exceptions: `maintain` has failed, or its host has rebooted",
+                false => "with exceptions",
+            };
+            self.run.reason = (self.run.exceptions > 0).then(|| reason.to_owned());
         } else if status == RunStatus::Undone {
             self.name_remaining_effects();
         }
