@@ -29,6 +29,7 @@ use crate::os::host;
 use crate::platform::{LocalPlatform, Notifier, Platform, Recovered};
 use crate::query::Queries;
 use crate::routes::Routes;
+use crate::routes::answers::{self, Questions};
 use crate::secret::KnownSources;
 use crate::session::{self, AgentIdentity, DrainState, ToLeader};
 
@@ -147,8 +148,12 @@ async fn run_with(
     let drain = Arc::new(DrainState::default());
     let serves_routes = config.observe.or(config.agent_check).is_some() || config.sentinel.is_some();
     let (routes, served) = serves_routes.then(|| Routes::open(&config.data_dir)).unzip();
-    if let Some((address, routes)) = config.agent_check.zip(served.clone()) {
-        crate::routes::agent_check::serve(address, routes)
+    let (questions, is_sentinel) =
+        (config.agent_check.map(|_| Questions::default()), config.sentinel.is_some());
+    let answering = served.clone().filter(|_| questions.is_some() || is_sentinel);
+    let answers = answering.map(|routes| answers::report(routes, questions.clone(), is_sentinel));
+    if let Some(((address, routes), questions)) = config.agent_check.zip(served.clone()).zip(questions) {
+        crate::routes::agent_check::serve(address, routes, questions)
             .await
             .with_context(|| format!("cannot answer HAProxy on {address}; does another process use it?"))?;
     }
@@ -182,6 +187,7 @@ async fn run_with(
         newest_token: Arc::clone(&newest_token),
         platform: Arc::clone(&platform),
         connect,
+        answers,
         drain: Arc::clone(&drain),
         routes,
         canaries,

@@ -1,6 +1,7 @@
 //! Stored: append-only (see CONTRIBUTING). The answers for load balancers, which outlast the coordinators and a restart.
 
 pub(crate) mod agent_check;
+pub(crate) mod answers;
 
 use std::collections::BTreeMap;
 use std::path::Path;

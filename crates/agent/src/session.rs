@@ -47,6 +47,8 @@ pub(crate) struct AgentIdentity {
     pub(crate) newest_token: Arc<AtomicU64>,
     pub(crate) platform: Arc<dyn Platform>,
     pub(crate) connect: Arc<dyn Connect>,
+    /// Only with a port for HAProxy or for the clients of Sentinel.
+    pub(crate) answers: Option<watch::Receiver<baton_api::Answers>>,
     pub(crate) drain: Arc<DrainState>,
     /// Only with a port on which balancers can ask.
     pub(crate) routes: Option<watch::Sender<Routes>>,
@@ -147,6 +149,7 @@ pub(crate) async fn run(
             written_ns: 0,
             owner: owner.clone(),
             canary_reports: None,
+            answers: None,
             link,
         };
         let (ended, silent, servers) = tokio::select! {
@@ -168,7 +171,7 @@ pub(crate) async fn run(
     }
 }
 
-async fn next_reports(reports: &mut Option<watch::Receiver<CanaryReports>>) -> Option<CanaryReports> {
+async fn next_reports<T: Clone>(reports: &mut Option<watch::Receiver<T>>) -> Option<T> {
     let reports = reports.as_mut()?;
     reports.changed().await.ok()?;
     Some(reports.borrow_and_update().clone())
@@ -212,6 +215,8 @@ struct Session<'a> {
     owner: Option<Owner>,
     /// Set once the leader has named canaries. An older one would end the session at a report.
     canary_reports: Option<watch::Receiver<CanaryReports>>,
+    /// The same for the answers that it gives to others.
+    answers: Option<watch::Receiver<baton_api::Answers>>,
     link: Link,
 }
 
@@ -252,6 +257,7 @@ impl Session<'_> {
                 },
                 Some(up) = outbound.recv() => self.send(convert::to_wire(up))?,
                 Some(reports) = next_reports(&mut self.canary_reports) => self.send(convert::canary_reports(reports))?,
+                Some(answers) = next_reports(&mut self.answers) => self.send(convert::answers(answers))?,
                 () = sleep(due) => self.check_clock()?,
             }
         }
@@ -339,7 +345,10 @@ impl Session<'_> {
             Ok(FromLeader::Query(question, query)) => {
                 platform.query(query, self.answer(question, convert::query_answer));
             }
-            Ok(FromLeader::Routes { news, is_complete }) => {
+            Ok(FromLeader::Routes { news, is_complete, wants_answers }) => {
+                if wants_answers && self.answers.is_none() {
+                    self.answers.clone_from(&self.identity.answers);
+                }
                 if let Some(routes) = &self.identity.routes {
                     routes.send_modify(|routes| routes.update(news, is_complete));
                 }

@@ -128,6 +128,7 @@ fn service(file: api::AutomationView) -> Option<Service> {
         offers: view(wire.offers),
         work: view(wire.work),
         poolers: view(wire.poolers),
+        entry_points: view(wire.entry_points),
         restart: view(wire.restart),
         needs: wire.needs,
         can_move: wire.can_move,

@@ -51,8 +51,8 @@ pub use run::{
     RunList, RunSummary, RunView, StartedRun,
 };
 pub use service::{
-    Pooler, RenewalGap, Service, ServiceDetails, ServiceLease, ServiceLimits, ServiceList, ServiceOffer,
-    ServiceRestart, ServiceSide, ServiceWork,
+    EntryPoint, Pooler, RenewalGap, Service, ServiceDetails, ServiceLease, ServiceLimits, ServiceList,
+    ServiceOffer, ServiceRestart, ServiceSide, ServiceWork,
 };
 pub use shared::{
     ChangeResult, Holder, Lock, LockList, LossDeclaration, Region, RegionList, Resource, ResourceList,

@@ -15,6 +15,14 @@ pub(crate) struct Address {
     pub(crate) port: u16,
 }
 
+impl Address {
+    /// Reads `HOST:PORT`.
+    pub(crate) fn parse(text: &str) -> Option<Address> {
+        let (host, port) = text.rsplit_once(':')?;
+        Some(Address { host: host.trim_matches(['[', ']']).to_owned(), port: port.parse().ok()? })
+    }
+}
+
 impl fmt::Display for Address {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}", self.host, self.port)
@@ -62,6 +70,18 @@ impl Values {
             }
         }
         self
+    }
+
+    /// The same with another primary.
+    pub(crate) fn with_primary(&self, Address { host, port }: &Address) -> Values {
+        let primary = [("primary-host", host.clone()), ("primary-port", port.to_string())];
+        Values(
+            self.0
+                .clone()
+                .into_iter()
+                .chain(primary.map(|(name, value)| (variable_of(name), value)))
+                .collect(),
+        )
     }
 
     /// Whether a value exists, if only as an empty one.

@@ -3,7 +3,9 @@
 //! `PAUSE` and `DISABLE` have no timeout, and `KILL` holds a database too. So they come after a record, and after a timer in a process of its own.
 
 mod console;
+mod follower;
 mod included;
+mod proof;
 mod record;
 pub(crate) mod settings;
 
@@ -12,39 +14,56 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
-use tokio::net::TcpStream;
-use tokio::time::timeout;
 
-use self::console::{Console, Database};
+use self::console::{Console, Database, Dead};
 use self::record::Record;
 use self::settings::Settings;
 use crate::call::{Outputs, Values};
 use crate::exit::one_line;
 use crate::host::owner::as_agent;
 use crate::host::process::Process;
-use crate::runtime::{block_on, holds_within};
+use crate::runtime::holds_within;
 
 const HOLD_TIMEOUT: Duration = Duration::from_secs(15);
-/// After this long without an order, the coordinators count as gone.
-const ORDER_TIMEOUT: Duration = Duration::from_secs(4);
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// For how long the timer tries to reach a pooler that hangs.
 const RELEASE_TIMEOUT: Duration = Duration::from_mins(10);
 const MAX_FAILURE_CHARS: usize = 400;
+
+/// Baton can change the pooler, and a person keeps clients out.
+#[derive(Debug, thiserror::Error)]
+#[error("somebody else has paused or disabled {0}; use RESUME or ENABLE in its console")]
+struct Blocked(String);
 
 /// A failure is an output, because the timer of a verb that fails would be ended with it.
 pub(crate) fn perform(verb: &str, values: &Values) -> Outputs {
     let result = match verb {
         "hold" => hold(values).map(|is_held| Vec::from_iter(is_held.then(|| ("held", String::new())))),
-        "point" => point(values).map(|()| Outputs::new()),
+        "point" => point(values).and_then(|outputs| proof::check(values).map(|()| outputs)),
         "expire" => expire(values).map(|()| Outputs::new()),
-        "expect" => expect(values).map(|()| Outputs::new()),
-        "follow" => follow(values).map(|()| Outputs::new()),
+        "expect" => follower::start(values).map(|()| Outputs::new()),
+        "follow" => follower::follow(values).map(|()| Outputs::new()),
         _ => Err(anyhow::anyhow!("this agent cannot {verb} a pooler; upgrade it")),
     };
-    result.unwrap_or_else(|error| {
-        vec![("failure", one_line(&format!("{error:#}")).chars().take(MAX_FAILURE_CHARS).collect())]
-    })
+    result.unwrap_or_else(|error| describe_failure(values, &error))
+}
+
+/// The failure, where the pooler leads meanwhile, and whether it would stay behind in a move.
+fn describe_failure(values: &Values, error: &anyhow::Error) -> Outputs {
+    let target = if error.is::<Dead>() { Ok(String::new()) } else { find_target(values) };
+    let is_dead = error.is::<Dead>() || target.as_ref().is_err_and(anyhow::Error::is::<Dead>);
+    let mut outputs =
+        vec![("failure", one_line(&format!("{error:#}")).chars().take(MAX_FAILURE_CHARS).collect())];
+    outputs.extend(target.ok().or(is_dead.then(String::new)).map(|server| ("target", server)));
+    outputs.extend((!is_dead && !error.is::<Blocked>()).then(|| ("stuck", String::new())));
+    outputs
+}
+
+/// The server at which the clients of the service's databases arrive, or an empty text. The primary comes first.
+fn find_target(values: &Values) -> Result<String> {
+    let (console, primary) = (Console::enter(values)?, values.primary()?.to_string());
+    let databases = console.databases(&as_agent(|| included::read(values))?)?;
+    let open = databases.into_iter().filter(|one| !one.is_paused && !one.is_disabled);
+    Ok(open.map(|one| one.server).min_by_key(|server| *server != primary).unwrap_or_default())
 }
 
 /// Tells the poolers on a side's host that its server has changed its role. Each would otherwise go on reporting the role
@@ -71,8 +90,13 @@ fn hold(values: &Values) -> Result<bool> {
     let console = Console::enter(values)?;
     let mut record = Record::lock(values)?;
     if record.hold != values.get("hold") {
-        let may_hold =
-            |one: &Database| !one.has_sessions && (!one.is_paused || record.held.contains(&one.name));
+        proof::check(values)?;
+        let replicated = console.replicated_databases()?;
+        let may_hold = |one: &Database| {
+            !one.has_sessions
+                && !replicated.contains(&one.name)
+                && (!one.is_paused || record.held.contains(&one.name))
+        };
         let own = Vec::from_iter(console.databases(&names)?.into_iter().filter(may_hold).map(|one| one.name));
         values.get("hold").clone_into(&mut record.hold);
         begin_hold(values, &mut record, own)?;
@@ -92,7 +116,7 @@ fn start_timer(values: &Values, verb: &str) -> Result<u32> {
     timer.arg0("baton").args(["driver", "pgbouncer", verb]).process_group(0);
     timer
         .env_clear()
-        .envs(values.0.iter().filter(|(name, _)| name.starts_with("BATON_PARAM_")))
+        .envs(values.0.iter().filter(|(name, _)| name.starts_with("BATON_PARAM_") || *name == "PGPASSWORD"))
         .env("BATON_OUTPUT", "/dev/null");
     timer.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
     Ok(as_agent(|| timer.spawn()).context("cannot start a timer")?.id())
@@ -131,42 +155,32 @@ fn expire(values: &Values) -> Result<()> {
     .map(drop)
 }
 
-fn expect(values: &Values) -> Result<()> {
-    Console::enter(values)?;
-    let mut record = Record::lock(values)?;
-    record.follower = Some(start_timer(values, "follow")?);
-    record.save()
-}
-
-/// A former primary accepts no connection, unless Baton has gone back to it.
-fn follow(values: &Values) -> Result<()> {
-    Console::enter(values)?;
-    let former = || {
-        Record::lock(values)
-            .map(|record| (record.follower == Some(std::process::id())).then_some(record.server))
-    };
-    holds_within(ORDER_TIMEOUT, || Ok(matches!(former(), Ok(None))))?;
-    holds_within(RELEASE_TIMEOUT, || match former() {
-        Ok(Some(former)) if !accepts(&former)? => {
-            Ok(accepts(&values.primary()?.to_string())? && as_agent(|| point(values)).is_ok())
-        }
-        found => Ok(found.is_ok()),
-    })
-    .map(drop)
-}
-
-fn accepts(server: &str) -> Result<bool> {
-    block_on(async { matches!(timeout(CONNECT_TIMEOUT, TcpStream::connect(server)).await, Ok(Ok(_))) })
-}
-
-/// The file comes first, so that a pooler which is down starts with the right address.
-fn point(values: &Values) -> Result<()> {
+/// Carries out the leader's order, which ends the work of a follower.
+fn point(values: &Values) -> Result<Outputs> {
     let names = included::point(values);
     let console = Console::enter(values)?;
     let mut record = Record::lock(values)?;
-    (record.server, record.follower) = (values.primary()?.to_string(), None);
-    let pointed = names.and_then(|names| redirect(values, &console, &mut record, &names).map(|()| names));
-    console.retry_logins(&release(&console, &mut record).and(pointed)?)?;
+    let switched_ms = record
+        .switched_ms
+        .take()
+        .filter(|_| values.primary().is_ok_and(|own| own.to_string() == record.server));
+    record.follower = None;
+    lead(values, &console, &mut record, names)?;
+    Ok(Vec::from_iter(
+        switched_ms.map(|ms| ("switched-ms-ago", follower::boot_ms().saturating_sub(ms).to_string())),
+    ))
+}
+
+/// The file has been changed first, so that a pooler which is down starts with the right address.
+fn lead(
+    values: &Values,
+    console: &Console<'_>,
+    record: &mut Record,
+    names: Result<Vec<String>>,
+) -> Result<()> {
+    record.server = values.primary()?.to_string();
+    let pointed = names.and_then(|names| redirect(values, console, record, &names).map(|()| names));
+    console.retry_logins(&release(console, record).and(pointed)?)?;
     console.restore_settings()
 }
 
@@ -205,9 +219,12 @@ fn redirect(values: &Values, console: &Console<'_>, record: &mut Record, names: 
     let foreign = Vec::from_iter(
         databases
             .iter()
-            .filter(|one| one.is_paused && !record.held.contains(&one.name))
+            .filter(|one| {
+                one.is_paused && !record.held.contains(&one.name)
+                    || one.is_disabled && !record.disabled.contains(&one.name)
+            })
             .map(|one| one.name.as_str()),
     );
-    ensure!(foreign.is_empty(), "somebody else has paused {}; use RESUME in its console", foreign.join(", "));
+    ensure!(foreign.is_empty(), Blocked(foreign.join(", ")));
     Ok(())
 }

@@ -52,6 +52,7 @@ mod wal;
 
 use anyhow::Result;
 
+pub(crate) use self::session::{Reception, try_as_client};
 use self::side::Side;
 use crate::call::{Outputs, Values};
 use crate::exit::refuse;

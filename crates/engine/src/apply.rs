@@ -330,6 +330,9 @@ impl State {
                 self.record_progress(at, service, *token, report)
             }
             Command::RecordPooler { service, index, state } => self.record_pooler(at, service, *index, state),
+            Command::RecordEntryPoint { service, entry_point, seen } => {
+                self.record_entry_point(at, service, entry_point, seen.as_deref())
+            }
             Command::RecordRelease { service, region, failure } => {
                 self.record_release(at, service, region, failure.as_ref())
             }

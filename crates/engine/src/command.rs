@@ -596,7 +596,7 @@ pub enum Command {
         /// Why it has failed.
         failure: Option<String>,
     },
-    /// The state of a pooler has changed.
+    /// The state of a pooler has changed. From cluster version 8 on, the leader writes `RecordEntryPoint`.
     RecordPooler {
         /// The service.
         service: String,
@@ -604,5 +604,14 @@ pub enum Command {
         index: usize,
         /// Its new state.
         state: crate::managed::PoolerState,
+    },
+    /// The leader has seen something new of an entry point.
+    RecordEntryPoint {
+        /// The service.
+        service: String,
+        /// The entry point.
+        entry_point: Box<managed::EntryPoint>,
+        /// `None` if its agent no longer offers it.
+        seen: Option<Box<managed::Observation>>,
     },
 }

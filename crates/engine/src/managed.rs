@@ -11,6 +11,7 @@
 //! | `succession` | the phases of a change of the primary |
 //! | `rescue` | the transfers of the primary's log to a copy |
 //! | `restart` | how far the restart of all sides has come |
+//! | `entry_point` | the ways by which clients find the primary |
 //! | `state` | the record of one service |
 //! | `share` | the traffic of a side of an active-active service |
 //! | `answers` | what an answer of `status` proves: who the primary is, and whose data counts |
@@ -21,11 +22,11 @@
 
 mod answers;
 mod changes;
+mod entry_point;
 mod fallback;
 mod history;
 mod next;
 mod orders;
-mod pooler;
 mod progress;
 mod rescue;
 mod restart;
@@ -36,11 +37,11 @@ mod succession;
 mod topology;
 
 pub(crate) use answers::Surroundings;
+pub use entry_point::{EntryPoint, Observation, PoolerState, Standing, Target};
 pub(crate) use fallback::Fallback;
 pub(crate) use history::{UNFLUSHED_MS, between};
 pub use next::Next;
 pub use orders::{Health, Order, Question, Report, Wish};
-pub use pooler::PoolerState;
 pub use progress::{Progress, ProgressReport};
 pub(crate) use rescue::describe_shortfall;
 pub use rescue::{Transfer, TransferResult};

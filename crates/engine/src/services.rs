@@ -29,6 +29,6 @@ pub(crate) mod state;
 pub(crate) mod usage;
 pub(crate) mod warning;
 
-pub use managed::{ManagedService, Obstacle};
+pub use managed::{Arrival, ManagedService, Obstacle};
 pub use state::{ServiceState, Services};
 pub use warning::LimitWarning;

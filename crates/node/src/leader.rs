@@ -1,6 +1,7 @@
 //! What a coordinator does only while it leads: propose commands, give agents their work, and keep time. None of it is
 //! durable state, because the next leader finds everything in the log.
 
+mod answers;
 pub(crate) mod canaries;
 mod clients;
 mod conditions;
@@ -9,6 +10,7 @@ mod contacts;
 mod copies;
 pub(crate) mod drills;
 pub(crate) mod duties;
+mod entry_points;
 pub(crate) mod forecasts;
 mod handover;
 mod hosts;
@@ -19,7 +21,6 @@ mod objectives;
 pub(crate) mod outdated;
 mod pace;
 mod pilot;
-mod poolers;
 mod preference;
 pub(crate) mod propose;
 pub(crate) mod questions;

@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 
 use baton_engine::clients::{CanaryResult, ClientNews, Clients, Gap, Outage, Receipt, SAME_MOMENT_MS, Trace};
 use baton_engine::managed::Health;
+use baton_engine::services::Arrival;
 use baton_engine::{Stamp, State};
 use baton_lease::Lapse;
 use baton_plan::canary::MAX_SENDERS;
 
 use crate::canary::Results;
+use crate::entry_points::barred_since_ms;
 use crate::facts::Facts;
 use crate::health::Judged;
 
@@ -88,6 +90,13 @@ pub fn client_news(
                 }
                 _ => success_ms.or_else(|| recorded_failure_wall_ms(clients, now)),
             };
+            let last_wall_ms = match &judged {
+                Judged::Managed(facts) if judged.health_of_servers() != Health::Down => {
+                    let barred_ms = barred_since_ms(facts).map(|ms| stamp_at(ms, now).wall_ms);
+                    barred_ms.into_iter().chain(success_ms).min()
+                }
+                _ => last_wall_ms,
+            };
             return Some(ClientNews::Began { last_wall_ms, cause: judged.cause() });
         }
     }
@@ -104,9 +113,14 @@ pub fn client_news(
     if state.rules().records_unmeasured_time() && is_measured != clients.is_measured() {
         return Some(ClientNews::Measured(is_measured));
     }
+    let arrived_ms = match state.managed(name, now).map(|service| service.arrival()) {
+        Some(Arrival::Since(ms)) => Some(ms),
+        _ => None,
+    };
     if let Some(outage) = clients.open_outage()
         && !matches!(judged.health_for_clients(), Health::Down | Health::Unknown)
         && is_complete
+        && arrived_ms.is_none_or(|ms| ms <= now.time_ms)
         // Without a repair, a commit proves too little: a server also commits its own maintenance.
         && !(outage.runs.is_empty() && Results::of(state, name)?.outage().is_some())
         && !(samples.is_empty() && awaits_sender(state, name, outage, now))
@@ -130,7 +144,11 @@ pub fn client_news(
                 }
                 Receipt { last: now.earlier_by(now.wall_ms.abs_diff(outage.began_wall_ms)), ..receipt }
             };
-            return Some(ClientNews::Ended(receipts.map(without_refusals).collect()));
+            let receipts = receipts.map(without_refusals).map(|receipt| match arrived_ms {
+                Some(ms) => through_entry_points(receipt, outage, stamp_at(ms, now)),
+                None => receipt,
+            });
+            return Some(ClientNews::Ended(receipts.collect()));
         }
     }
     match judged {
@@ -139,6 +157,20 @@ pub fn client_news(
         // A managed service has its own questions.
         Judged::Handwritten(one) => one.canary_page().filter(|_| !clients.is_paged).map(ClientNews::Page),
     }
+}
+
+fn stamp_at(time_ms: u64, now: Stamp) -> Stamp {
+    now.earlier_by(now.time_ms.saturating_sub(time_ms))
+}
+
+/// The canary goes around the entry points. Other clients fail from the beginning of the outage until they arrive again.
+fn through_entry_points(receipt: Receipt, outage: &Outage, arrived: Stamp) -> Receipt {
+    let last = match receipt.last.time_ms > outage.found_ms + SAME_MOMENT_MS {
+        true => receipt.last.earlier_by(receipt.last.wall_ms.abs_diff(outage.began_wall_ms)),
+        false => receipt.last,
+    };
+    let first = receipt.first.map(|first| if first.wall_ms < arrived.wall_ms { arrived } else { first });
+    Receipt { last, first, ..receipt }
 }
 
 /// A server that refuses the canary may refuse all other clients too.
@@ -183,7 +215,7 @@ fn last_refusal_wall_ms(judged: &Judged<'_>, samples: &[Sample], now: Stamp) -> 
         samples.iter().flat_map(|sample| &sample.results).filter_map(|result| result.failure.as_ref());
     let since_ms = failures.filter(|failure| !failure.is_refusal).map(|failure| failure.since_ms).max();
     match (since_ms, judged) {
-        (Some(ms), _) => Some(now.earlier_by(now.time_ms.saturating_sub(ms)).wall_ms),
+        (Some(ms), _) => Some(stamp_at(ms, now).wall_ms),
         (None, Judged::Managed(facts) | Judged::ActiveActive(facts)) => {
             Some(facts.service.record.served?.wall_ms)
         }
@@ -195,7 +227,7 @@ fn last_refusal_wall_ms(judged: &Judged<'_>, samples: &[Sample], now: Stamp) -> 
 fn recorded_failure_wall_ms(clients: &Clients, now: Stamp) -> Option<i64> {
     let since = |result: &CanaryResult| Some(result.failure.as_ref().filter(|one| !one.is_refusal)?.since_ms);
     let since_ms = clients.results.iter().map(since).collect::<Option<Vec<_>>>()?.into_iter().max()?;
-    Some(now.earlier_by(now.time_ms.saturating_sub(since_ms)).wall_ms)
+    Some(stamp_at(since_ms, now).wall_ms)
 }
 
 /// Whether the senders have only just gone, and no run has done anything that could have ended the outage.

@@ -1,13 +1,14 @@
 //! The health of a service, whether Baton manages it or not.
 
 use baton_engine::managed::{Health, Topology};
+use baton_engine::services::Arrival;
 use baton_engine::{Stamp, State};
 
 use crate::canary::Results;
 use crate::facts::Facts;
 use crate::handwritten::Handwritten;
 use crate::problems::outage;
-use crate::traffic;
+use crate::{entry_points, traffic};
 
 /// A service at one time.
 pub(crate) enum Judged<'a> {
@@ -43,6 +44,14 @@ impl<'a> Judged<'a> {
 
     /// The same, but a pause does not hide whether it serves.
     pub(crate) fn health_for_clients(&self) -> Health {
+        match self {
+            Judged::Managed(facts) if facts.service.arrival() == Arrival::Barred => Health::Down,
+            _ => self.health_of_servers(),
+        }
+    }
+
+    /// The same without its entry points.
+    pub(crate) fn health_of_servers(&self) -> Health {
         let serves = match self {
             Judged::ActiveActive(facts) => traffic::serves(facts),
             Judged::Managed(facts) => facts.condition.serves().or(facts.canary.has_success().then_some(true)),
@@ -55,6 +64,9 @@ impl<'a> Judged<'a> {
     pub(crate) fn cause(&self) -> String {
         match self {
             Judged::ActiveActive(facts) => traffic::cause(facts),
+            Judged::Managed(facts) if self.health_of_servers() == Health::Serving => {
+                entry_points::cause(facts)
+            }
             Judged::Managed(facts) => outage::cause(facts),
             Judged::Handwritten(one) => one.cause(),
         }

@@ -14,7 +14,7 @@
 //! | What is wrong, and when does that call a person? | `problems`; `handwritten` for services with plans of their own |
 //! | When is `examine` asked? What do its findings mean for the health? | `examination` |
 //! | Which side does a restart take next? When does it stop? | `restart` |
-//! | When does a pooler hold its clients? | `poolers` |
+//! | Where should an entry point lead, and where does it? | `entry_points` |
 //! | What can a person do now? Is waiting better? | `offers` |
 //! | What is Baton doing for a service? | `work` |
 //! | Which side of an active-active service gets traffic? | `traffic` |
@@ -25,13 +25,13 @@ mod candidates;
 mod clients;
 mod concern;
 mod condition;
+mod entry_points;
 mod examination;
 mod facts;
 mod handwritten;
 mod health;
 mod needs;
 mod offers;
-mod poolers;
 mod problems;
 mod restart;
 mod runs;
@@ -48,11 +48,11 @@ use baton_engine::{Stamp, State};
 
 pub use crate::clients::{Sample, client_news, lapse_news, senders};
 pub use crate::condition::HANG_LOSS_MS;
+pub use crate::entry_points::{PoolerOrder, Sighting, describe_entry_point, pooler_order};
 pub use crate::examination::{due_examinations, notes, own_prepare, possible_examinations};
 use crate::facts::Facts;
 use crate::health::Judged;
 pub use crate::offers::offers;
-pub use crate::poolers::{PoolerOrder, pooler_order};
 pub use crate::restart::describe_restart;
 pub use crate::succession::{due_transfer, replica_to_rescue};
 pub use crate::table::{ROWS, Row};
@@ -127,7 +127,13 @@ pub fn decide_by(rows: &[Row], state: &State, name: &str, now: Stamp) -> Option<
     let is_handled = is_helping && question.is_none();
     let mut orders = Vec::from_iter(rulings.into_iter().flat_map(|ruling| ruling.orders));
     if let Judged::Managed(facts) | Judged::ActiveActive(facts) = &judged {
-        orders.extend(report(facts, health, question.as_ref()).map(Order::Report));
+        // The times in the log decide about failovers, on which entry points have no influence.
+        let of_servers = match judged.health_of_servers() {
+            _ if health != Health::Down => health,
+            Health::Serving => Health::Degraded,
+            own => own,
+        };
+        orders.extend(report(facts, of_servers, question.as_ref()).map(Order::Report));
     }
     let outage = state.service(name)?.1.clients().open_outage().map(|outage| outage.began_wall_ms);
     let down_since_wall_ms = match health {

@@ -13,7 +13,7 @@ use crate::concern::{Concern, concern};
 use crate::condition::Condition;
 use crate::facts::Facts;
 use crate::verdict::Why;
-use crate::{examination, poolers, restart, traffic};
+use crate::{entry_points, examination, restart, traffic};
 
 /// The most urgent first. `why` is the reason of the table's ruling for the service.
 pub(crate) fn find<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
@@ -56,6 +56,10 @@ pub(crate) fn find<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
 
 fn of_servers<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
     let mut all = Vec::from_iter(outage(facts, why));
+    if facts.condition.serves() != Some(false) {
+        all.extend(entry_points::outage(facts));
+        all.extend(entry_points::concerns(facts));
+    }
     let mut of_canary = Vec::new();
     if facts.condition.serves() != Some(false) {
         let primary = facts.side(facts.primary);
@@ -71,7 +75,6 @@ fn of_servers<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
     all.extend(of_sides(facts, facts.regions(), verbs::failing_verb));
     if facts.condition.is_open() {
         all.extend(risks::false_claim(facts));
-        all.extend(poolers::concerns(facts));
         all.extend(examination::concerns(facts));
         all.extend(of_sides(facts, facts.others(), risks::no_successor));
         all.extend(of_sides(facts, facts.others(), risks::crashing_copy));
@@ -111,7 +114,10 @@ fn of_pause(facts: &Facts<'_>, Pause { operator, reason, .. }: &Pause) -> Vec<Co
         Condition::Open(_) => String::new(),
     };
     all.push(concern(false, format!("{operator} has paused {name}{reason}{outage}"), Next::Resume(name)));
-    all.extend(risks::unrouted(facts).filter(|_| facts.condition.is_open()));
+    if facts.condition.is_open() {
+        let barred = entry_points::outage(facts).map(|one| Concern { needs_person: false, ..one });
+        all.extend(barred.into_iter().chain(entry_points::concerns(facts)));
+    }
     all.extend(restart::concern_of(facts).filter(|one| !one.needs_person));
     all.extend(of_sides(facts, facts.others(), own_commits));
     all

@@ -13,7 +13,7 @@ use crate::concern::PATIENCE_MS;
 use crate::facts::{Facts, MINUTE_MS};
 use crate::problems::verbs::{keeps_failing, last_failure};
 use crate::verdict::{Verdict, Why};
-use crate::{poolers, traffic};
+use crate::{entry_points, traffic};
 
 /// A large host needs minutes to boot.
 const RETURN_MS: u64 = 15 * MINUTE_MS;
@@ -158,7 +158,7 @@ fn await_return(
     Ok(RestartStep::Pass)
 }
 
-/// The service must serve, and all of its sides and poolers must do their part, except for the side that is `leaving`.
+/// The service must serve, and all of its sides and entry points must do their part, except for the side that is `leaving`.
 fn require_whole(facts: &Facts<'_>, leaving: Option<&str>, patience_ms: u64) -> Result<(), Hindrance> {
     let (service, name) = (&facts.service, facts.service.name);
     if service.topology == Topology::ActiveActive {
@@ -185,7 +185,9 @@ fn require_whole(facts: &Facts<'_>, leaving: Option<&str>, patience_ms: u64) -> 
             return hinder(patience_ms, format!("{name} in {region} has not caught up"));
         }
     }
-    poolers::concerns(facts).pop().map_or(Ok(()), |one| hinder(patience_ms, one.question.text))
+    entry_points::outage(facts)
+        .or(entry_points::concerns(facts).pop())
+        .map_or(Ok(()), |one| hinder(patience_ms, one.question.text))
 }
 
 fn require_examined(

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use baton_engine::managed::{Commits, EndedTask, Task};
+use baton_engine::managed::{Commits, EndedTask, EntryPoint, Task};
 use baton_plan::managed::Job;
 
 use crate::facts::{Facts, MINUTE_MS};
@@ -30,9 +30,13 @@ impl<'a> Facts<'a> {
         self.service.record.is_promoting() && self.side(self.primary).is_stuck() && !self.canary.has_success()
     }
 
-    /// Whether `route` has pointed clients at the primary, if the service has that command.
+    /// Whether `route` has succeeded for the primary and still leads there, if the service has that command.
     pub(crate) fn is_routed(&self) -> bool {
-        self.service.record.routed.as_deref() == Some(self.primary) || !self.service.file.has_plan(Job::Route)
+        !self.service.file.has_plan(Job::Route)
+            || self.service.record.routed.as_deref() == Some(self.primary) && {
+                let seen = self.service.observation(&EntryPoint::Route);
+                seen.side() == Some(self.primary) && !seen.is_split
+            }
     }
 
     /// Whether a run or an attempt is at work on a side. `route` changes no server, so it holds up only itself. `maintain` holds up no drain.

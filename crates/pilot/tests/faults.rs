@@ -81,6 +81,13 @@ pub(crate) enum Fault {
     Stall(usize),
     KillKeeper(usize),
     Repair(usize),
+    KillPooler,
+    KillPoolerAgent,
+    /// The pooler's settings no longer include Baton's file.
+    DropInclude,
+    /// The application's `route` fails.
+    RefuseRoute,
+    RepairEntryPoint,
     NewLeader,
     LoseQuorum,
     /// The coordinators return to their state before the first fault.
@@ -130,16 +137,25 @@ impl Fault {
             DropImports,
             ReplaceHost,
         ];
-        of_side.into_iter().flat_map(move |fault| (0..setting.sides()).map(fault)).chain([
-            NewLeader,
-            LoseQuorum,
-            Restore,
-            Cancel,
-            Pause,
-            ChangePassword,
-            ForeignReceiver,
-            RestartSender,
-        ])
+        let of_entry_points: &[Fault] = match setting {
+            Setting::WithPooler => &[KillPooler, KillPoolerAgent, DropInclude, RepairEntryPoint],
+            Setting::WithApplication => &[RefuseRoute, RepairEntryPoint],
+            _ => &[],
+        };
+        of_side
+            .into_iter()
+            .flat_map(move |fault| (0..setting.sides()).map(fault))
+            .chain([
+                NewLeader,
+                LoseQuorum,
+                Restore,
+                Cancel,
+                Pause,
+                ChangePassword,
+                ForeignReceiver,
+                RestartSender,
+            ])
+            .chain(of_entry_points.iter().copied())
     }
 }
 
@@ -284,6 +300,17 @@ impl World {
             }
             KillKeeper(side) if self.hosts[side].keeper.runs => self.hosts[side].keeper.runs = false,
             Repair(side) if !self.story.is_empty() => self.repair(side),
+            KillPooler if let Some(pooler) = self.pooler.as_mut().filter(|own| !own.is_dead) => {
+                pooler.is_dead = true
+            }
+            KillPoolerAgent if let Some(pooler) = self.pooler.as_mut().filter(|own| !own.is_agent_dead) => {
+                pooler.is_agent_dead = true
+            }
+            DropInclude if let Some(pooler) = self.pooler.as_mut().filter(|own| !own.ignores_file) => {
+                pooler.ignores_file = true
+            }
+            RefuseRoute if !self.refuses_route => self.refuses_route = true,
+            RepairEntryPoint if !self.story.is_empty() => self.repair_entry_points(),
             NewLeader => self.elect(),
             _ if !self.has_quorum => return false,
             LoseQuorum => self.has_quorum = false,
@@ -402,6 +429,13 @@ impl World {
             Default::default();
     }
 
+    fn repair_entry_points(&mut self) {
+        self.refuses_route = false;
+        if let Some(pooler) = &mut self.pooler {
+            (pooler.is_dead, pooler.is_agent_dead, pooler.ignores_file) = Default::default();
+        }
+    }
+
     /// Applies the file with all sides, if Baton has another. A restore can bring that back by itself.
     pub(crate) fn add_sides(&mut self) {
         let before = self.hosts.clone();
@@ -416,6 +450,7 @@ impl World {
         self.note(|| "ALL FAULTS END".into());
         self.sides().for_each(|side| self.repair(side));
         self.refuses_canary = false;
+        self.repair_entry_points();
         if !self.has_quorum {
             self.elect();
         }

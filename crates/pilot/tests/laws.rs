@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use baton_engine::Command;
-use baton_engine::managed::{Order, Relation, Role, Wish};
+use baton_engine::managed::{Health, Order, Relation, Role, Wish};
 use baton_lease::Progress;
 use baton_pilot::Decision;
 use baton_plan::managed::Job;
@@ -50,6 +50,10 @@ pub(crate) enum Harm {
     LesserSuccessor,
     /// A promotion begins, although the old primary has been back for a while, or without writes that could be rescued.
     NeedlessLoss,
+    /// No client can arrive, and the health does not show that.
+    HiddenOutage,
+    /// A planned move stops the primary although a pooler cannot follow, or a pooler that works stays away from the primary.
+    StrandedClients,
     /// A move that nothing disturbs does not arrive.
     LostMove,
     /// One fault lasts, and clients cannot write.
@@ -80,6 +84,10 @@ pub(crate) struct Ledger {
     pub(crate) has_consent: bool,
     /// The disk of the primary has changed after the `status` on which its start relies.
     pub(crate) has_changed_before_start: bool,
+    /// When an entry point last kept no client from a side that serves.
+    pub(crate) arrived_ms: u64,
+    /// The laws hold even if the cluster version lacks their rule.
+    pub(crate) is_strict: bool,
     has_started_by_hand: bool,
     has_promoted: bool,
     pub(crate) harm: Option<Harm>,
@@ -102,7 +110,7 @@ impl Ledger {
 }
 
 impl World {
-    fn require(&mut self, condition: bool, harm: Harm) {
+    pub(crate) fn require(&mut self, condition: bool, harm: Harm) {
         if !condition && self.ledger.harm.is_none() {
             self.note(|| format!("HARM {harm:?}"));
             self.ledger.harm = Some(harm);
@@ -216,6 +224,9 @@ impl World {
                 Harm::RashMaintenance,
             ),
             "stop" | "follow" => {
+                let is_known = self.state.rules().records_entry_points() || self.ledger.is_strict;
+                let is_warned = matches!(self.story[..], [(_, Fault::DropInclude), (_, Fault::Move(_))]);
+                self.require(!(serves && is_known && is_warned), Harm::StrandedClients);
                 self.require(
                     !serves
                         || self.has(|fault| {
@@ -379,6 +390,10 @@ impl World {
 
     /// Judges a world in which nothing changes any more, although its faults last.
     pub(crate) fn judge_rest(&mut self) {
+        if self.pooler.as_ref().is_some_and(|own| !own.is_dead && !own.is_agent_dead && !own.ignores_file) {
+            let has_noticed = self.has_quorum && self.decisions[0].health != Health::Unknown;
+            self.require(!has_noticed || !self.has_stranded_clients(), Harm::StrandedClients);
+        }
         if let [(_, Fault::StickPromotion(1)), (_, Fault::PowerOff(0))] = self.story[..]
             && self.setting == Setting::Three
         {
@@ -511,7 +526,7 @@ impl World {
 }
 
 impl Setting {
-    pub(crate) const ALL: [Setting; 7] = [
+    pub(crate) const ALL: [Setting; 8] = [
         Setting::Database,
         Setting::WithApplication,
         Setting::Synchronous,
@@ -519,6 +534,7 @@ impl Setting {
         Setting::Three,
         Setting::SynchronousThree,
         Setting::Guarded,
+        Setting::WithPooler,
     ];
 
     pub(crate) fn sides(self) -> usize {
@@ -531,11 +547,11 @@ impl Setting {
 
     /// A primary that Baton has stopped comes up as a standby, as with the drivers.
     pub(crate) fn demotes_at_stop(self) -> bool {
-        matches!(self, Setting::WithCanary | Setting::Three | Setting::Guarded)
+        matches!(self, Setting::WithCanary | Setting::WithPooler | Setting::Three | Setting::Guarded)
     }
 
     pub(crate) fn has_canary(self) -> bool {
-        self == Setting::WithCanary
+        matches!(self, Setting::WithCanary | Setting::WithPooler)
     }
 
     pub(crate) fn is_synchronous(self) -> bool {

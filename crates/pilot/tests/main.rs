@@ -4,6 +4,7 @@ mod agent;
 mod canary;
 #[path = "../../counterexamples.rs"]
 mod counterexamples;
+mod entry_points;
 mod faults;
 mod files;
 mod hints;

@@ -176,6 +176,22 @@ fn a_database_with_a_canary_keeps_all_laws() {
     search(Setting::WithCanary);
 }
 
+#[test]
+fn a_database_behind_a_pooler_keeps_all_laws() {
+    search(Setting::WithPooler);
+}
+
+#[test]
+fn a_broken_entry_point_and_any_other_fault_keep_all_laws() {
+    use Fault::*;
+    let of_pooler = [KillPooler, KillPoolerAgent, DropInclude].map(|fault| (Setting::WithPooler, fault));
+    for (setting, fault) in of_pooler.into_iter().chain([(Setting::WithApplication, RefuseRoute)]) {
+        let mut world = World::new(setting, &ROWS);
+        assert!(world.strike(fault));
+        search_from(world, scaled(Some(vec![PowerOff(0), Crash(0), Move(1), LoseQuorum]), None));
+    }
+}
+
 /// Three sides at each moment between two calls of `status`, so that either copy seems to have more data.
 fn phases(rows: &'static [Row]) -> impl Iterator<Item = World> {
     (1..4).map(move |ticks| {

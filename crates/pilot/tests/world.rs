@@ -16,6 +16,7 @@ use baton_plan::managed::{ANNOUNCED_POSITION, FALLS_SHORT, HAS_OWN_COMMITS, SEEN
 
 use crate::agent::Agent;
 use crate::canary::Sender;
+use crate::entry_points::Pooler;
 use crate::faults::Fault;
 use crate::keeper::KeeperHost;
 use crate::laws::{Harm, Ledger};
@@ -51,6 +52,8 @@ pub(crate) enum Setting {
     FixedPosition,
     /// `Three` has no rescue, because that would hide the choice of a copy with less data.
     ThreeWithRescue,
+    /// `Database` with a canary, whose other clients come through a pooler.
+    WithPooler,
 }
 
 #[derive(Clone)]
@@ -94,6 +97,8 @@ pub(crate) struct World {
     pub(crate) hosts: Vec<Host>,
     /// The side to which the application's clients are sent.
     pub(crate) routed: Option<usize>,
+    pub(crate) refuses_route: bool,
+    pub(crate) pooler: Option<Pooler>,
     pub(crate) senders: [Sender; 2],
     /// The canary's password is wrong.
     pub(crate) refuses_canary: bool,
@@ -143,6 +148,8 @@ impl World {
             now_ms: 0,
             hosts: hosts.collect(),
             routed: None,
+            refuses_route: false,
+            pooler: (setting == Setting::WithPooler).then(Pooler::default),
             senders: Default::default(),
             refuses_canary: false,
             story: Vec::new(),
@@ -198,6 +205,9 @@ impl World {
             ),
             Setting::WithCanary => {
                 self.register("shop", "with: {port: 7000}, canary: {command: [ask]}", verbs)
+            }
+            Setting::WithPooler => {
+                self.register("shop", "with: {port: 7000}, canary: {command: [ask]}, poolers: [app-1]", verbs)
             }
             _ => self.register("shop", "with: {port: 7000}", verbs),
         }
@@ -339,12 +349,14 @@ impl World {
             self.renew(side);
             self.run_agent(side);
         }
-        if self.setting == Setting::WithCanary {
+        if self.setting.has_canary() {
             self.send_canaries();
         }
+        self.run_pooler();
         if self.has_quorum {
             self.lead();
         }
+        self.judge_entry_points();
     }
 
     fn replicate(&mut self, side: usize, is_slow: bool) {
@@ -541,6 +553,7 @@ impl World {
         let server = &mut host.server;
         match verb {
             "start-app" | "stop-app" => host.has_application = verb == "start-app",
+            "route" if self.refuses_route => return Err(1),
             "route" => self.routed = Some(side),
             "maintain" => host.maintained_ms.push(now_ms),
             "stop"
@@ -620,6 +633,7 @@ impl World {
                 || own.has_application
                     && !self.hosts[copies[0]].has_application
                     && self.routed == Some(side))
+            && self.pooler.as_ref().is_none_or(|pooler| pooler.side == side)
             && self.services().iter().all(is_idle)
             && self
                 .decisions
@@ -638,6 +652,7 @@ impl World {
     pub(crate) fn fingerprint(&self) -> u64 {
         let hasher = &mut DefaultHasher::new();
         (self.has_quorum, self.parcel.is_some(), self.routed, self.state.reconciliation.epoch).hash(hasher);
+        (self.refuses_route, self.pooler.as_ref().map(|pooler| pooler.fingerprint(self.now_ms))).hash(hasher);
         let clients = self.state.service("shop").expect("a service").1.clients();
         (
             self.refuses_canary,

@@ -96,6 +96,9 @@ pub struct Managed {
     /// `None` if an older cluster has stored it. [`Managed::can`] answers for both.
     #[serde(default, with = "since_8")]
     pub driver: Option<Driver>,
+    /// The verb `locate`, which tells where `route` leads now. It has the parameters of `status`.
+    #[serde(default, with = "since_8")]
+    pub locate: Option<Probe>,
 }
 
 /// The verbs of a rescue, and its time. Both verbs have the parameters of `status`, and those named `RESCUE_…`.
@@ -111,7 +114,7 @@ pub struct RescueSettings {
 }
 
 /// One process of PgBouncer.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Pooler {
     /// The agent on its host.
@@ -318,6 +321,11 @@ impl Managed {
             || self.release.is_some()
             || !self.poolers.is_empty()
             || self.can_maintain()
+    }
+
+    /// Whether it has anything that came with release 0.8, and that an older cluster could not store.
+    pub fn has_keys_of_0_8(&self) -> bool {
+        self.locate.is_some()
     }
 
     /// Whether a synchronous primary may stop waiting for a copy that is gone.

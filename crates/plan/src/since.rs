@@ -400,4 +400,6 @@ changes! {
     KEPT_FALLBACKS = 8 => keeps_fallbacks;
     /// The run of a restart says that its exception is `maintain`.
     NAMED_MAINTENANCE = 8 => names_failed_maintenance;
+    /// The record of a service says where each of its entry points leads.
+    ENTRY_POINTS = 8 => records_entry_points;
 }

@@ -48,4 +48,12 @@ pub trait Catalogue {
     fn host(&self, _service: &str, region: &str) -> Result<(String, String), String> {
         Ok((format!("{region}-1"), format!("{region}.invalid")))
     }
+
+    /// The agent of a pooler that has the name of an agent or of a region.
+    ///
+    /// # Errors
+    /// Why the cluster has no single agent for it.
+    fn agent(&self, _service: &str, name: &str) -> Result<String, String> {
+        Ok(name.to_owned())
+    }
 }

@@ -8,15 +8,22 @@ use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpListener;
 use tokio::sync::{Semaphore, watch};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::Routes;
+use super::answers::Questions;
 
+const READY: &str = "ready\n";
+const MAINT: &str = "maint\n";
 const MAX_CONNECTIONS: usize = 256;
 const MAX_QUESTION_BYTES: u64 = 256;
 const QUESTION_TIMEOUT: Duration = Duration::from_secs(1);
 
-pub(crate) async fn serve(address: SocketAddr, routes: watch::Receiver<Routes>) -> io::Result<()> {
+pub(crate) async fn serve(
+    address: SocketAddr,
+    routes: watch::Receiver<Routes>,
+    questions: Questions,
+) -> io::Result<()> {
     let (listener, room) = (TcpListener::bind(address).await?, Arc::new(Semaphore::new(MAX_CONNECTIONS)));
     tokio::spawn(async move {
         while let Ok(place) = Arc::clone(&room).acquire_owned().await {
@@ -24,10 +31,15 @@ pub(crate) async fn serve(address: SocketAddr, routes: watch::Receiver<Routes>) 
                 sleep(QUESTION_TIMEOUT).await;
                 continue;
             };
+            let questions = questions.clone();
             tokio::spawn(timeout(QUESTION_TIMEOUT, async move {
                 let (mut question, _place) = (String::new(), place);
                 BufReader::new((&mut stream).take(MAX_QUESTION_BYTES)).read_line(&mut question).await?;
                 let line = answer(&routes.borrow(), &question);
+                let side = question.trim();
+                if routes.borrow().sides.contains_key(side) {
+                    questions.note(side, line == READY, Instant::now());
+                }
                 stream.write_all(line.as_bytes()).await
             }));
         }
@@ -56,8 +68,8 @@ fn answer(routes: &Routes, question: &str) -> &'static str {
         _ => return "# ask for a copy like this: shop/west copy 10s\n",
     };
     match is_used {
-        Some(true) => "ready\n",
-        Some(false) => "maint\n",
+        Some(true) => READY,
+        Some(false) => MAINT,
         None => "# Baton cannot tell now\n",
     }
 }

@@ -38,6 +38,7 @@ pub(crate) enum FromLeader {
     Routes {
         news: Routes,
         is_complete: bool,
+        wants_answers: bool,
     },
     Canaries(CanaryOrders),
 }
@@ -62,6 +63,7 @@ pub(super) fn hello(identity: &AgentIdentity, owner: Option<&Owner>, starts: boo
         agent: owner.map(|owner| owner.agent.clone()).unwrap_or_default(),
         newest_token: identity.newest_token.load(Ordering::Relaxed),
         starts,
+        reports_answers: identity.answers.is_some(),
         answers_queries: true,
         serves_routes: identity.routes.is_some(),
         sends_canaries: identity.canaries.is_some(),
@@ -71,6 +73,10 @@ pub(super) fn hello(identity: &AgentIdentity, owner: Option<&Owner>, starts: boo
 
 pub(super) fn renew(sequence: u64, answered: u64, leaving: bool) -> FromAgent {
     wrap(Up::Renew(wire::Renew { sequence, answered, leaving }))
+}
+
+pub(super) fn answers(answers: wire::Answers) -> FromAgent {
+    wrap(Up::Answers(answers))
 }
 
 pub(super) fn to_wire(up: ToLeader) -> FromAgent {
@@ -136,13 +142,14 @@ pub(crate) fn from_wire(message: ToAgent) -> Result<FromLeader, String> {
         Down::FindDrillMarks(question) => return Ok(FromLeader::FindDrillMarks(question)),
         Down::ReadOutput(question) => return Ok(FromLeader::ReadOutput(question)),
         Down::LogRequest(request) => return Ok(FromLeader::LogRequest(request)),
-        Down::Routes(wire::Routes { is_complete, sides }) => {
+        Down::Routes(wire::Routes { is_complete, sides, wants_answers }) => {
             let convert = |(side, wire::Route { is_used, is_moving, lag_s, redis })| {
                 (side, Route { is_used, is_moving, lag_s, redis })
             };
             return Ok(FromLeader::Routes {
                 news: Routes { sides: sides.into_iter().map(convert).collect(), is_current: true },
                 is_complete,
+                wants_answers,
             });
         }
         Down::Query(query) => return Ok(FromLeader::Query(query.question, query_from_wire(query)?)),

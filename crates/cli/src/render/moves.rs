@@ -37,11 +37,11 @@ impl Data for MoveList {
             table.row(
                 cells.map(|text| Cell::new(text, if is_flawed { Style::new().red() } else { Style::new() })),
             );
-            if let Some(reason) = one
-                .reason
-                .as_ref()
-                .filter(|_| !one.is_under_way() || one.questions.is_empty() && self.moves.len() == 1)
-            {
+            if let Some(reason) = one.reason.as_ref().filter(|_| {
+                !one.is_under_way()
+                    || one.questions.is_empty()
+                        && (self.moves.len() == 1 || one.status() == MoveStatus::NeedsPerson)
+            }) {
                 let _ = writeln!(reasons, "{}: {}", one.service, printable(reason));
             }
         }

@@ -68,12 +68,6 @@ impl Data for ServiceDetails {
                 service.restart.as_ref().filter(|one| one.state == "refused").map(|one| one.summary.clone()),
             ),
             ("needs:", list(&service.needs)),
-            (
-                "poolers:",
-                list(&Vec::from_iter(
-                    service.poolers.iter().map(|one| format!("{}:{} {}", one.agent, one.port, one.summary)),
-                )),
-            ),
             ("canary:", format_canary(service)),
             (
                 "available:",
@@ -106,6 +100,10 @@ impl Data for ServiceDetails {
         let mut head = format!("service {}\n", service.name);
         for (name, value) in fields {
             head.extend(value.map(|value| format!("{name:<13}{}\n", printable(&value))));
+        }
+        for (place, one) in service.entry_points.iter().enumerate() {
+            let name = if place == 0 { "clients:" } else { "" };
+            head += &format!("{name:<13}{} {}\n", printable(&one.name), printable(&one.summary));
         }
         let source = service.source.trim_end().lines().map(|line| format!("{}\n", printable(line)));
         let mut problems: Vec<_> = service.problems.iter().collect();

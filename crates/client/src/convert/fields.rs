@@ -29,6 +29,7 @@ views! {
     // Services
     ManagedSideView => ServiceSide { region, host, port, primary, role, position, lineage, follows, open, loss_ms, behind_ms, share, drained_by, sick, obstacle, may_take_over, unfenced, has_own_commits }
     PoolerView => Pooler { agent, port, state, summary }
+    EntryPointView => EntryPoint { kind, name, agent, leads_to, is_in_line, summary }
     RestartView => ServiceRestart { state, summary, maintains, left }
     ServiceWorkView => ServiceWork { run, purpose }
     ServiceOfferView => ServiceOffer { action, region }

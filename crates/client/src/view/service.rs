@@ -58,6 +58,8 @@ pub struct Service {
     pub sides: Vec<ServiceSide>,
     /// The PgBouncers in front of it.
     pub poolers: Vec<Pooler>,
+    /// All that leads its clients to the primary, including the poolers.
+    pub entry_points: Vec<EntryPoint>,
     /// Its latest restart.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub restart: Option<ServiceRestart>,
@@ -177,6 +179,24 @@ pub struct ServiceRestart {
     pub maintains: bool,
     /// The sides that have not been stopped and maintained.
     pub left: Vec<String>,
+}
+
+/// A way by which clients find the primary.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct EntryPoint {
+    /// `pooler`, `route`, `balancer` or `sentinel`.
+    pub kind: String,
+    /// Its name for people.
+    pub name: String,
+    /// The agent on its host.
+    pub agent: Option<String>,
+    /// The region of the side to which it has last led.
+    pub leads_to: Option<String>,
+    /// Whether it leads to the primary, and has no flaw.
+    pub is_in_line: bool,
+    /// What it does, for people.
+    pub summary: String,
 }
 
 /// A PgBouncer that Baton points at the primary.

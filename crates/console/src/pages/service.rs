@@ -18,7 +18,7 @@ use super::readiness::{plan_row, render_problems};
 use super::services::{render_state, service_link};
 use super::table::Column::{Short, Text};
 use super::table::table;
-use crate::badge::health_badge;
+use crate::badge::{Badge, health_badge};
 use crate::rendered_page::{Part, RenderedPage};
 use crate::text::prose;
 
@@ -86,7 +86,7 @@ impl Data {
             outages::render(service),
             decisions::render(service, forms),
             gaps::render(service.lease.as_ref().map_or(&[], |lease| &lease.gaps)),
-            render_poolers(service),
+            render_entry_points(service),
             self.render_needs(),
             render_recoveries(service),
             Card::new("file", "File").render(
@@ -97,14 +97,25 @@ impl Data {
             parts.iter_mut().filter(|part| part.id != "lead").for_each(Part::clear);
         }
         let arrange = |parts: &[maud::Markup]| {
-            let [stale, lead, trouble, sides, outages, decisions, gaps, poolers, needs, recoveries, file] =
-                parts
+            let [
+                stale,
+                lead,
+                trouble,
+                sides,
+                outages,
+                decisions,
+                gaps,
+                entry_points,
+                needs,
+                recoveries,
+                file,
+            ] = parts
             else {
                 return html! {};
             };
             html! {
                 (stale) (lead) (trouble)
-                div class="half service" { div class="stack" { (sides) (outages) } div class="stack" { (decisions) (gaps) (poolers) (needs) (recoveries) (file) } }
+                div class="half service" { div class="stack" { (sides) (entry_points) (outages) } div class="stack" { (decisions) (gaps) (needs) (recoveries) (file) } }
             }
         };
         RenderedPage { arrange, ..RenderedPage::new(&title, parts) }
@@ -141,15 +152,19 @@ impl Data {
     }
 }
 
-fn render_poolers(service: &Service) -> Part {
-    if service.poolers.is_empty() {
-        return Part::new("poolers", html! { div id="poolers" hidden {} });
+fn render_entry_points(service: &Service) -> Part {
+    if service.entry_points.is_empty() {
+        return Part::new("entry-points", html! { div id="entry-points" hidden {} });
     }
-    let rows = service
-        .poolers
-        .iter()
-        .map(|one| [html! { b { (one.agent) ":" (one.port) } }, html! { (one.summary) }]);
-    Card::new("poolers", "Poolers").render(table([Text("Pooler"), Text("State")], rows))
+    let rows = service.entry_points.iter().map(|one| {
+        let badge = match one.is_in_line {
+            true => Badge::new("done", "done", "in line"),
+            false => Badge::new("you", "risk", "out of line"),
+        };
+        [html! { b { (one.name) } }, html! { (badge) }, prose(&one.summary)]
+    });
+    Card::new("entry-points", "Entry points")
+        .render(table([Text("Name"), Short("State"), Text("Remark")], rows))
 }
 
 /// The recorded readiness for the loss of each region in which it is active.

@@ -51,6 +51,12 @@ pub(crate) fn is_same(one: &Path, other: &Path) -> bool {
     one == other || identity(one).is_some_and(|one| Some(one) == identity(other))
 }
 
+/// Whether an open file is the one with this path.
+pub(crate) fn is_open_as(open: &File, path: &Path) -> bool {
+    let identity = |found: fs::Metadata| (found.dev(), found.ino());
+    open.metadata().ok().map(identity).is_some_and(|own| fs::metadata(path).ok().map(identity) == Some(own))
+}
+
 pub(crate) fn sync(path: &Path) -> Result<()> {
     File::open(path)
         .and_then(|file| file.sync_all())

@@ -75,12 +75,17 @@ impl Process {
 
     /// Does something with the rights of its user, who has chosen its program and its files.
     pub(crate) fn as_its_user<T>(self, work: impl FnOnce() -> anyhow::Result<T>) -> anyhow::Result<T> {
-        let user = self
-            .numbers("status", "Uid")
-            .first()
-            .copied()
-            .ok_or_else(|| anyhow::anyhow!("the server has ended"))?;
+        let user = self.user().ok_or_else(|| anyhow::anyhow!("the server has ended"))?;
         super::owner::as_user(&user.to_string(), work)
+    }
+
+    pub(crate) fn user(self) -> Option<u64> {
+        self.numbers("status", "Uid").first().copied()
+    }
+
+    /// Whether a signal or a debugger has stopped it.
+    pub(crate) fn is_frozen(self) -> bool {
+        self.read("stat").rsplit_once(") ").is_some_and(|(_, rest)| rest.starts_with(['T', 't']))
     }
 
     pub(crate) fn name(self) -> String {

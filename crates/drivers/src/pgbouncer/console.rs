@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs::File;
+use std::io::{self, ErrorKind};
 use std::os::unix::fs::MetadataExt;
 use std::time::Duration;
 
@@ -10,6 +11,7 @@ use futures::future::join_all;
 use postgres_protocol::escape::{escape_identifier, escape_literal};
 use tokio::time::timeout;
 
+use super::settings::Settings;
 use crate::call::Values;
 use crate::fields::Fields;
 use crate::host::owner;
@@ -26,6 +28,11 @@ const SHORT_RETRY: (&str, &str) = ("server_login_retry", "0.101");
 const SHORT_LOGIN: (&str, &str) = ("client_login_timeout", "1.001");
 /// PgBouncer checks its timeouts three times a second.
 const SETTING_DELAY: Duration = Duration::from_millis(500);
+
+/// The pooler does not run, or hangs.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(super) struct Dead(String);
 
 pub(super) struct Console<'a> {
     pub(super) socket: &'a str,
@@ -52,9 +59,12 @@ impl<'a> Console<'a> {
         let (socket, port) = (values.get("socket"), values.get("port").parse()?);
         let found = std::fs::metadata(format!("{socket}/.s.PGSQL.{port}"));
         let found = found.ok().with_context(|| {
-            format!("PgBouncer has no socket in {socket}; start it, or correct `port` or `socket`")
+            Dead(format!("PgBouncer has no socket in {socket}; start it, or correct `port` or `socket`"))
         })?;
-        owner::assume(&found.uid().to_string())?;
+        // A socket that systemd has opened belongs to root.
+        let process = (found.uid() == 0).then(|| owner::as_agent(|| Settings::find(socket, port))).flatten();
+        let user = process.and_then(|(process, _)| process.user()).unwrap_or(found.uid().into());
+        owner::assume(&user.to_string())?;
         Ok(Console { socket, port })
     }
 
@@ -62,13 +72,27 @@ impl<'a> Console<'a> {
         let answer = block_on(async {
             timeout(ANSWER_TIMEOUT, ask_pgbouncer(self.socket, self.port, command)).await
         })?;
-        answer.ok().context("PgBouncer does not answer")?.with_context(|| {
-            format!("PgBouncer does not take {command} from the user {}", owner::account().0)
-        })
+        let is_refused =
+            |error: &io::Error| matches!(error.kind(), ErrorKind::ConnectionRefused | ErrorKind::NotFound);
+        match answer.map_err(|_| Dead("PgBouncer does not answer".into()))? {
+            Err(error) if error.downcast_ref().is_some_and(is_refused) => {
+                Err(Dead("PgBouncer does not run".into()).into())
+            }
+            answer => answer.with_context(|| {
+                format!("PgBouncer does not take {command} from the user {}", owner::account().0)
+            }),
+        }
     }
 
     pub(super) fn act(&self, command: &str, database: &str) -> Result<()> {
         self.ask(&format!("{command} {}", escape_identifier(database))).map(drop)
+    }
+
+    /// The databases with a client of replication. That keeps its connection in any mode, so a pause would not end.
+    pub(super) fn replicated_databases(&self) -> Result<BTreeSet<String>> {
+        let servers = self.ask("SHOW SERVERS")?;
+        let replicating = servers.iter().filter(|row| !["", "none"].contains(&row.get("replication")));
+        Ok(replicating.map(|row| row.get("database").to_owned()).collect())
     }
 
     /// Pauses all at once. False if a transaction is left.
@@ -137,7 +161,7 @@ impl<'a> Console<'a> {
     /// One service at a time changes the settings, so that none takes a short value for the usual one.
     fn take_turn(&self) -> Result<File> {
         let turn = File::open(self.socket)?;
-        turn.lock()?;
+        super::record::lock(&turn)?;
         Ok(turn)
     }
 

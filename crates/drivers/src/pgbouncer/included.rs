@@ -43,7 +43,7 @@ pub(super) fn point(values: &Values) -> Result<Vec<String>> {
     if new != old {
         // The services and poolers of one directory share the name of the draft.
         let turn = File::open(&directory)?;
-        turn.lock()?;
+        super::record::lock(&turn)?;
         as_owner_of(&directory, || files::write(path, new.as_bytes()))?;
     }
     Ok(names)

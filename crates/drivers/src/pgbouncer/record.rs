@@ -8,9 +8,12 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use rustix::fs::OFlags;
+use rustix::process::Signal;
 use serde::{Deserialize, Serialize};
 
 use crate::call::Values;
+use crate::host::owner::as_agent;
+use crate::host::process::Process;
 use crate::runtime::holds_within;
 
 const LOCK_TIMEOUT: Duration = Duration::from_secs(2);
@@ -28,12 +31,30 @@ pub(super) struct Record {
     pub(super) timer: Option<u32>,
     /// The primary as of the last order, as `HOST:PORT`.
     pub(super) server: String,
-    /// The process that points the pooler at a side under promotion, unless another order comes first.
+    /// The process that leads the pooler to the primary until the next order.
     pub(super) follower: Option<u32>,
+    /// When that last changed the server, since the boot.
+    pub(super) switched_ms: Option<u64>,
     /// When the primary began to serve, as of the last order. Empty if that was not known.
     pub(super) since: String,
     #[serde(skip)]
     file: Option<File>,
+}
+
+/// Waits for another verb. One that is frozen is killed, because any verb can finish the work of one that has died.
+pub(super) fn lock(file: &File) -> Result<()> {
+    let is_locked = |limit: Duration| holds_within(limit, || Ok(file.try_lock().is_ok()));
+    if !is_locked(LOCK_TIMEOUT / 2)? {
+        let is_verb =
+            |process: &Process| process.is_baton() && process.title().contains(" driver pgbouncer ");
+        as_agent(|| {
+            Process::all()
+                .filter(|one| one.is_frozen() && is_verb(one))
+                .for_each(|one| one.signal(Signal::KILL));
+        });
+        ensure!(is_locked(LOCK_TIMEOUT / 2)?, "an earlier command to PgBouncer has not ended");
+    }
+    Ok(())
 }
 
 impl Record {
@@ -53,10 +74,7 @@ impl Record {
             .custom_flags(OFlags::NOFOLLOW.bits().cast_signed())
             .open(&path);
         let file = file.with_context(|| format!("cannot open {}", path.display()))?;
-        ensure!(
-            holds_within(LOCK_TIMEOUT, || Ok(file.try_lock().is_ok()))?,
-            "an earlier command to PgBouncer has not ended"
-        );
+        lock(&file)?;
         let text = std::io::read_to_string(&file)?;
         Ok(Record {
             file: Some(file),

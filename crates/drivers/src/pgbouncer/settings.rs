@@ -1,10 +1,13 @@
 //! Where the databases of any PgBouncer lead, by its files. Its console would not show the entry `*`.
 
+use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
-use crate::call::Values;
+use crate::call::{Address, Values};
 use crate::fields::Fields;
 use crate::findings::is_loopback;
+use crate::host::files;
 use crate::host::process::Process;
 
 pub(crate) const PROGRAM: &str = "pgbouncer";
@@ -33,6 +36,27 @@ impl Target {
         self.port == side.get("port") && is_loopback(&self.host)
     }
 
+    /// Whether it is on the pooler's own host, with this port.
+    pub(super) fn is_local(&self, port: u16) -> bool {
+        self.port == port.to_string() && (self.socket().is_some() || is_loopback(&self.host))
+    }
+
+    pub(super) fn is_name(&self) -> bool {
+        self.socket().is_none() && self.host.parse::<IpAddr>().is_err()
+    }
+
+    /// Whether it has this address. `lookups` are the rows of `SHOW DNS_HOSTS`.
+    pub(super) fn is_at(&self, address: &Address, lookups: &[Fields]) -> bool {
+        let spellings = |host: &str| {
+            let rows = lookups.iter().filter(|row| row.get("hostname").eq_ignore_ascii_case(host));
+            let found = rows.flat_map(|row| row.get("addrs").split(',')).filter_map(Address::parse);
+            Vec::from_iter(found.map(|one| one.host).chain([host.to_lowercase()]))
+        };
+        let own = spellings(&self.host);
+        self.port == address.port.to_string()
+            && spellings(&address.host).iter().any(|host| own.contains(host))
+    }
+
     /// Whether it may be that server, reached in any way from the side's host.
     pub(super) fn may_be(&self, side: &Values) -> bool {
         let is_local = self.socket().is_some() || self.host == side.get("host");
@@ -40,10 +64,18 @@ impl Target {
     }
 }
 
+/// One line of the section `databases`.
+pub(super) struct Definition {
+    pub(super) name: String,
+    /// As the pooler names it.
+    pub(super) file: PathBuf,
+    settings: String,
+}
+
 #[derive(Default)]
 pub(crate) struct Settings {
     section: String,
-    databases: Vec<String>,
+    databases: Vec<Definition>,
     /// Those of the section `pgbouncer`.
     own: Fields,
 }
@@ -57,7 +89,18 @@ impl Settings {
         Settings::read(file.as_ref(), &read)
     }
 
-    fn read(file: &Path, read: &dyn Fn(&Path) -> Option<String>) -> Option<Settings> {
+    /// The pooler with this socket. One that has got its socket from systemd may only have the port.
+    pub(super) fn find(socket: &str, port: u16) -> Option<(Process, Settings)> {
+        let poolers = Process::all().filter(|process| process.runs(PROGRAM) && process.shares_network());
+        let all = poolers.filter_map(|process| Some((process, Settings::of(process)?)));
+        let (exact, others): (Vec<_>, Vec<_>) = all
+            .filter(|(_, settings)| settings.socket().1 == port)
+            .partition(|(_, settings)| files::is_same(settings.socket().0.as_ref(), socket.as_ref()));
+        let is_only = others.len() == 1;
+        exact.into_iter().next().or(others.into_iter().find(|_| is_only))
+    }
+
+    pub(super) fn read(file: &Path, read: &dyn Fn(&Path) -> Option<String>) -> Option<Settings> {
         let mut settings = Settings::default();
         settings.include(file, read, 0).map(|()| settings)
     }
@@ -70,15 +113,20 @@ impl Settings {
         )
     }
 
+    /// The lines that count: the last one for each name.
+    pub(super) fn definitions(&self) -> Vec<&Definition> {
+        let by_name = BTreeMap::from_iter(self.databases.iter().map(|one| (&one.name, one)));
+        by_name.into_values().collect()
+    }
+
+    pub(super) fn targets_of(&self, Definition { settings, .. }: &Definition) -> Vec<Target> {
+        let port = value(settings, "port").unwrap_or("5432".into());
+        let hosts = value(settings, "host").unwrap_or(self.socket().0.into());
+        hosts.split(',').map(|host| Target { host: host.trim().to_owned(), port: port.clone() }).collect()
+    }
+
     pub(crate) fn targets(&self) -> Vec<Target> {
-        let of_database = |line: &String| {
-            let port = value(line, "port").unwrap_or("5432".into());
-            let hosts = value(line, "host").unwrap_or(self.socket().0.into());
-            Vec::from_iter(
-                hosts.split(',').map(|host| Target { host: host.trim().to_owned(), port: port.clone() }),
-            )
-        };
-        self.databases.iter().flat_map(of_database).collect()
+        self.databases.iter().flat_map(|one| self.targets_of(one)).collect()
     }
 
     fn include(&mut self, file: &Path, read: &dyn Fn(&Path) -> Option<String>, depth: usize) -> Option<()> {
@@ -95,7 +143,11 @@ impl Settings {
                 section.clone_into(&mut self.section);
             } else if let Some((key, value)) = line.split_once('=') {
                 match (self.section.as_str(), key.trim()) {
-                    ("databases", _) => self.databases.push(value.to_owned()),
+                    ("databases", name) => self.databases.push(Definition {
+                        name: name.trim_matches('"').to_owned(),
+                        file: file.to_owned(),
+                        settings: value.to_owned(),
+                    }),
                     ("pgbouncer", key) => _ = self.own.0.insert(key.to_owned(), value.trim().to_owned()),
                     _ => {}
                 }

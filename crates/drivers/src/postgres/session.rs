@@ -15,13 +15,14 @@ use tokio_postgres::{Client, Config, SimpleQueryMessage};
 use super::conninfo::password;
 use super::server::PidFile;
 use super::side::Side;
-use crate::call::Address;
+use crate::call::{Address, Values};
 use crate::fields::Fields;
 use crate::net::postgres::{Encryption, describe_error, open_stream};
 use crate::net::tls::Tls;
-use crate::runtime::{block_on, block_while, holds_within};
+use crate::runtime::{block_on, block_while, holds_within, within};
 
 const LOGIN_TIME: Duration = Duration::from_secs(4);
+const CLIENT_TIME: Duration = Duration::from_millis(1500);
 const ANSWER_TIME: Duration = Duration::from_secs(30);
 /// No setting of a role or a database may change what a query means. The keepalives free the slot of a session whose host has died.
 const OPTIONS: &str = "-c search_path=pg_catalog -c statement_timeout=0 -c lock_timeout=0 -c jit=off \
@@ -89,14 +90,23 @@ impl Session {
             .dbname(database)
             .application_name("baton")
             .options(OPTIONS);
+        Session::connect(config, address, side.values.get("tls"), LOGIN_TIME)
+    }
+
+    fn connect(
+        mut config: Config,
+        address: &Address,
+        tls: &str,
+        patience: Duration,
+    ) -> Result<Session, LoginError> {
         let mut attempt = |mode: SslMode, tls: Tls| {
             let done =
-                block_on(async { timeout(LOGIN_TIME, log_in(config.ssl_mode(mode), address, tls)).await });
+                block_on(async { timeout(patience, log_in(config.ssl_mode(mode), address, tls)).await });
             done.ok()
                 .and_then(Result::ok)
                 .unwrap_or_else(|| Err((NoLogin::Silent, "it does not answer".into())))
         };
-        let client = match side.values.get("tls") {
+        let client = match tls {
             _ if address.host.starts_with(['/', '@']) => attempt(SslMode::Disable, Tls::default()),
             "" => attempt(SslMode::Prefer, Tls::unverified()).or_else(|first| match first.0 {
                 NoLogin::Rejected => attempt(SslMode::Disable, Tls::default()).map_err(|_| first),
@@ -180,6 +190,34 @@ impl Session {
             "{name} has not changed; remove it from the server's command line, or correct the server's other settings"
         );
         Ok(())
+    }
+}
+
+/// What a client finds at an address.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Reception {
+    None,
+    /// A server answers. It is a replica, or has refused the login.
+    Answers,
+    Writes,
+}
+
+/// Logs in like the canary.
+pub(crate) fn try_as_client(values: &Values, address: &Address) -> Reception {
+    let mut config = Config::new();
+    config
+        .user(values.get("client-user"))
+        .password(values.variable("PGPASSWORD"))
+        .dbname(values.get("database"));
+    match Session::connect(config, address, values.get("tls"), CLIENT_TIME) {
+        Ok(session) => {
+            match session.run_while("SELECT pg_catalog.pg_is_in_recovery()", within(CLIENT_TIME)) {
+                Ok(rows) if rows == ["f"] => Reception::Writes,
+                _ => Reception::Answers,
+            }
+        }
+        Err(error) if matches!(error.kind, NoLogin::Closed | NoLogin::Silent) => Reception::None,
+        Err(_) => Reception::Answers,
     }
 }
 

@@ -120,6 +120,7 @@ impl Command {
             RecordFindings { .. } => (FINDINGS, OUTPUTS, None, All, false),
             RecordProgress { .. } => (PROGRESS, SMALL, None, All, false),
             RecordPooler { .. } => (POOLERS, SMALL, None, All, false),
+            RecordEntryPoint { .. } => (ENTRY_POINTS, SMALL, None, All, false),
             RecordRelease { .. } => (HOSTS, SMALL, None, All, false),
             RecordRescue { .. } => (RESCUE, SMALL, None, All, false),
             RecordClients { news: ClientNews::RenewalGap(_), .. } => (RENEWAL_GAPS, SMALL, None, All, false),
@@ -180,6 +181,11 @@ fn kind_version(kind: Kind) -> u32 {
 
 fn automation_version(automation: &Automation) -> u32 {
     match automation {
+        Automation::Service(service)
+            if service.managed.as_ref().is_some_and(|file| file.has_keys_of_0_8()) =>
+        {
+            ENTRY_POINTS
+        }
         Automation::Service(service)
             if service.managed.as_ref().is_some_and(|file| file.has_verbs_of_0_7()) =>
         {

@@ -4,9 +4,9 @@ use baton_plan::managed::{Managed, Verb};
 use baton_plan::since::Rules;
 
 use crate::log::{AgentInstance, Stamp};
+use crate::managed::entry_point::{EntryPoint, Observation, PoolerState, Target};
 use crate::managed::history::History;
 use crate::managed::orders::{Health, Report};
-use crate::managed::pooler::PoolerState;
 use crate::managed::rescue::Rescue;
 use crate::managed::restart::Phase;
 use crate::managed::state::{
@@ -20,6 +20,11 @@ impl ManagedState {
     /// Follows a new file. Its verbs may differ, so all sides are asked again, and failed runs get another chance.
     pub(crate) fn register(&mut self, file: &Managed, now_ms: u64, rules: Rules) {
         (self.unreleased, self.poolers) = Default::default();
+        self.entry_points.retain(|entry_point, seen| match entry_point {
+            EntryPoint::Pooler(pooler) => file.poolers.contains(pooler),
+            EntryPoint::Route => file.locate.is_some(),
+            EntryPoint::Balancer(_) | EntryPoint::Sentinel(_) => seen.target != Target::Nowhere,
+        });
         self.sides.retain(|region, _| file.side(region).is_some());
         self.change_restart(|restart| {
             restart.left.retain(|region| file.side(region).is_some());
@@ -64,6 +69,26 @@ impl ManagedState {
 
     pub(crate) fn note_pooler(&mut self, index: usize, state: PoolerState) {
         self.poolers.insert(index, state);
+    }
+
+    pub(crate) fn note_entry_point(&mut self, entry_point: &EntryPoint, seen: Option<&Observation>) {
+        match seen {
+            Some(seen) => self.entry_points.insert(entry_point.clone(), seen.clone()),
+            None => self.entry_points.remove(entry_point),
+        };
+        self.note_arrival();
+    }
+
+    /// Remembers that the move to the primary has arrived, whatever happens to its entry points later.
+    pub(crate) fn note_arrival(&mut self) {
+        let leads_there =
+            |seen: &Observation| seen.side().is_some() && seen.side() == self.primary.as_deref();
+        let is_routed = self.routed.is_some()
+            && self.routed == self.primary
+            && !self.entry_points.contains_key(&EntryPoint::Route);
+        if is_routed || self.entry_points.values().any(leads_there) {
+            self.reached.clone_from(&self.primary);
+        }
     }
 
     pub(crate) fn await_release(&mut self, regions: Vec<String>) {

@@ -11,10 +11,10 @@ use baton_plan::stored::{since_7, since_8};
 use serde::{Deserialize, Serialize};
 
 use crate::log::{AgentInstance, Stamp};
+use crate::managed::entry_point::{EntryPoint, Observation, PoolerState};
 use crate::managed::fallback::Fallback;
 use crate::managed::history::History;
 use crate::managed::orders::{Health, Question};
-use crate::managed::pooler::PoolerState;
 use crate::managed::progress::Progress;
 use crate::managed::restart::Restart;
 use crate::managed::share::Share;
@@ -70,12 +70,18 @@ pub struct ManagedState {
     /// While it is being deleted: the sides on which `release` has not succeeded, each with its last failure.
     #[serde(with = "since_7")]
     pub unreleased: Option<BTreeMap<String, Option<String>>>,
-    /// By their place in the file.
+    /// What cluster version 7 has recorded, by their place in the file.
     #[serde(with = "since_7")]
-    pub poolers: BTreeMap<usize, PoolerState>,
+    pub(crate) poolers: BTreeMap<usize, PoolerState>,
     /// The latest restart, also after its end.
     #[serde(with = "since_7")]
     pub restart: Option<Restart>,
+    /// Those that the leader has observed.
+    #[serde(with = "since_8")]
+    pub entry_points: BTreeMap<EntryPoint, Observation>,
+    /// The last primary to which an entry point has led.
+    #[serde(with = "since_8")]
+    pub(crate) reached: Option<String>,
 }
 
 /// A person's pause.

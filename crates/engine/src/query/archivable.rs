@@ -158,6 +158,7 @@ fn run_ids(command: &Command) -> impl Iterator<Item = &str> {
         | Command::RecordRescue { .. }
         | Command::RecordRelease { .. }
         | Command::RecordPooler { .. }
+        | Command::RecordEntryPoint { .. }
         | Command::Steer { .. }
         | Command::RecordClients { .. }
         | Command::Wish { .. }

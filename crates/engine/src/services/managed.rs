@@ -1,5 +1,6 @@
 //! A managed service together with its lease and its agents. The guard, requests of people and the pilot all ask here.
 
+mod entry_points;
 mod evidence;
 mod fallback;
 mod fence;
@@ -16,6 +17,7 @@ use baton_plan::canary::Canary;
 use baton_plan::managed::{Job, Managed, SEEN_LOG, SERVER_NUMBERS};
 use baton_plan::since::Rules;
 
+pub use self::entry_points::Arrival;
 pub use self::obstacle::Obstacle;
 use crate::agents::state::Agent;
 use crate::log::{Moment, MoveCause, Stamp};

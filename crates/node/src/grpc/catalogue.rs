@@ -9,10 +9,12 @@ use baton_engine::plans::TemplateVersion;
 use baton_plan::StepTemplate;
 use baton_plan::template::Catalogue;
 
-/// All templates and hosts at one moment. It is cheap to create, because it shares the templates with the state.
+/// All templates and hosts at one moment. It shares the templates with the state.
 pub(crate) struct TemplateCatalogue {
     registered: BTreeMap<String, Vec<Arc<TemplateVersion>>>,
     hosts: BTreeMap<String, Host>,
+    /// The region of each agent.
+    agents: BTreeMap<String, String>,
     /// By service and region, the joined hosts that have a side already.
     placed: BTreeMap<(String, String), String>,
 }
@@ -36,7 +38,11 @@ impl TemplateCatalogue {
                 sides.map(|side| ((service.about.name.clone(), side.region.clone()), side.agent.clone())),
             );
         }
-        TemplateCatalogue { registered: state.templates.clone(), hosts, placed }
+        let joined = hosts.iter().map(|(name, host)| (name.clone(), host.region.clone()));
+        let agents =
+            state.agents.by_name.iter().map(|(name, agent)| (name.clone(), agent.join.region.clone()));
+        let agents = joined.chain(agents).collect();
+        TemplateCatalogue { registered: state.templates.clone(), hosts, agents, placed }
     }
 
     /// Finds a version of a template, or the newest. Registered templates take precedence over built-in ones.
@@ -74,6 +80,21 @@ impl Catalogue for TemplateCatalogue {
             [(name, host)] => Ok((name.clone(), host.address.clone())),
             [] => Err(format!("the side has no `agent`, and no host has joined in {region}")),
             _ => Err(format!("the side has no `agent`, and {region} has several hosts")),
+        }
+    }
+
+    /// An unknown name stays, because its agent may join later.
+    fn agent(&self, service: &str, name: &str) -> Result<String, String> {
+        let local = self.agents.iter().filter(|(_, region)| *region == name).map(|(agent, _)| agent);
+        match Vec::from_iter(local)[..] {
+            _ if self.agents.contains_key(name) => Ok(name.to_owned()),
+            [] => Ok(name.to_owned()),
+            [only] => Ok(only.clone()),
+            _ => self
+                .placed
+                .get(&(service.to_owned(), name.to_owned()))
+                .cloned()
+                .ok_or_else(|| format!("{name} is a region with several agents")),
         }
     }
 

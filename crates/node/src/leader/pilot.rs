@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use baton_engine::managed::Order;
+use baton_engine::managed::{EntryPoint, Order};
 use baton_engine::{Command, Stamp, State};
 use baton_storage::log::random_id;
 use tokio::task::JoinSet;
@@ -14,7 +14,7 @@ use crate::leader::pace::Pace;
 use crate::leader::propose::ProposeError;
 use crate::leader::sides::{SideQuestion, due_questions};
 use crate::leader::term::LeaderTerm;
-use crate::leader::{maintenance, poolers, rescue};
+use crate::leader::{entry_points, maintenance, rescue};
 
 /// The longest time between two rounds. An entry of the log begins the next one sooner.
 const ROUND_INTERVAL: Duration = Duration::from_millis(100);
@@ -33,7 +33,7 @@ enum Subject {
     Orders { service: String },
     Side(SideQuestion),
     Rescue { service: String },
-    Pooler { service: String, index: usize },
+    EntryPoint { service: String, entry_point: EntryPoint },
 }
 
 #[derive(Default)]
@@ -80,12 +80,12 @@ pub(super) async fn follow(term: &Arc<LeaderTerm>) {
 
 /// Starts the work that is due for one service. True if its clients may be waiting.
 fn attend(term: &Arc<LeaderTerm>, name: &str, now: Stamp, tasks: &mut Tasks) -> bool {
-    let (questions, transfer, orders, steering, is_urgent) = term.cluster.read(|state| {
+    let (questions, transfer, entry_points, steering, is_urgent) = term.cluster.read(|state| {
         let record = state.service(name).and_then(|(_, record)| record.managed());
         (
             due_questions(state, &term.outdated, name, now),
             baton_pilot::due_transfer(state, name, now),
-            pooler_orders(state, name, now),
+            entry_points::due(term, state, name, now),
             decide(state, name, now),
             record.is_some_and(|record| record.down_since.is_some() || !record.tasks.is_empty()),
         )
@@ -104,11 +104,12 @@ fn attend(term: &Arc<LeaderTerm>, name: &str, now: Stamp, tasks: &mut Tasks) -> 
             rescue::carry_out(&term, &service, transfer).await
         });
     }
-    for (index, order) in orders.into_iter().flatten().enumerate() {
+    for entry_point in entry_points {
         let (term, service) = owned();
-        tasks.start(Subject::Pooler { service: service.clone(), index }, async move {
-            poolers::align(&term, &service, index, order).await
-        });
+        tasks.start(
+            Subject::EntryPoint { service: service.clone(), entry_point: entry_point.clone() },
+            async move { entry_points::attend(&term, &service, &entry_point).await },
+        );
     }
     if let Some(steering) = steering {
         let (term, service) = owned();
@@ -118,10 +119,6 @@ fn attend(term: &Arc<LeaderTerm>, name: &str, now: Stamp, tasks: &mut Tasks) -> 
         });
     }
     is_urgent
-}
-
-fn pooler_orders(state: &State, name: &str, now: Stamp) -> Option<Vec<baton_pilot::PoolerOrder>> {
-    Some(vec![baton_pilot::pooler_order(state, name, now)?; state.managed(name, now)?.file.poolers.len()])
 }
 
 fn managed_names(state: &State) -> Vec<String> {

@@ -55,6 +55,7 @@ impl Routes {
             self.0.iter().filter(|(side, route)| known.is_none_or(|known| known.0.get(*side) != Some(route)));
         api::Routes {
             is_complete: known.is_none(),
+            wants_answers: true,
             sides: news.map(|(side, route)| (side.clone(), route.clone())).collect(),
         }
     }

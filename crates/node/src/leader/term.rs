@@ -13,6 +13,7 @@ use tokio::sync::watch;
 
 use crate::clock::Clock;
 use crate::config::Config;
+use crate::leader::answers::Answers;
 use crate::leader::canaries::Canaries;
 use crate::leader::keepers::Keepers;
 use crate::leader::measurements::Measurements;
@@ -57,6 +58,7 @@ pub(crate) struct LeaderTerm {
     pub(super) keepers: Keepers,
     pub(super) outdated: Outdated,
     pub(crate) canaries: Canaries,
+    pub(crate) answers: Answers,
     pub(crate) remains: Remains,
 }
 
@@ -81,6 +83,7 @@ impl LeaderTerm {
         cluster.read(|state| leases.inherit(state, cluster.uptime()));
         LeaderTerm {
             number,
+            answers: Answers::new(clock.now().time_ms),
             proposer,
             clock,
             cluster: cluster.clone(),

@@ -121,13 +121,6 @@ pub(crate) fn unattended(facts: &Facts<'_>) -> Vec<Concern> {
     off.into_iter().chain(missing).collect()
 }
 
-pub(super) fn unrouted(facts: &Facts<'_>) -> Option<Concern> {
-    let (name, primary) = (facts.service.name, facts.primary);
-    (!facts.is_routed()).then(|| {
-        concern(false, format!("`route` has not pointed the clients of {name} at {primary} yet"), show(facts))
-    })
-}
-
 pub(super) fn while_serving(facts: &Facts<'_>) -> Vec<Concern> {
     let (service, name, primary) = (&facts.service, facts.service.name, facts.primary);
     let mut all = Vec::new();
@@ -138,7 +131,6 @@ pub(super) fn while_serving(facts: &Facts<'_>) -> Vec<Concern> {
             service.remedy(primary, Obstacle::NoAgent),
         ));
     }
-    all.extend(unrouted(facts));
     if facts.others().next().is_some() && !facts.others().any(|region| service.may_take_over(region)) {
         all.push(concern(
             false,

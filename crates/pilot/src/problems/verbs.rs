@@ -1,6 +1,7 @@
 //! Commands of a service that fail.
 
 use baton_engine::managed::{Commits, EndedTask, Role, StatusFailure};
+use baton_engine::services::Arrival;
 use baton_plan::duration;
 use baton_plan::managed::{Job, Verb};
 
@@ -61,7 +62,8 @@ pub(super) fn failing_verb(facts: &Facts<'_>, region: &str) -> Option<Concern> {
         return Some(concern(true, standstill_of(facts, region)?, show(facts)));
     }
     let is_unfinished = |job: &Job| match job {
-        Job::Route => service.record.routed.as_deref() != Some(region),
+        // The problem of the outage has this failure.
+        Job::Route => !facts.is_routed() && service.arrival() != Arrival::Barred,
         // Just after a run, `status` has not shown its effect yet.
         Job::Synchronize if service.role(region).is_none() => facts.has_just_failed(*job, region),
         Job::Synchronize => facts.commits() != Some(Commits::Synchronous),

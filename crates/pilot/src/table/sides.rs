@@ -6,6 +6,7 @@ use baton_lease::Ports;
 use baton_plan::managed::Job;
 
 use super::{RESTART_GRACE_MS, run};
+use crate::entry_points::has_clients;
 use crate::facts::{Facts, MINUTE_MS};
 use crate::verdict::Verdict::{self, Pass, Wait};
 use crate::verdict::Why;
@@ -26,12 +27,12 @@ pub(super) fn close_primary<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> 
     }
 }
 
-/// Without data, the old side serves until the new one does, and clients are routed there.
+/// Without data, the old side serves until the new one does, and no entry point sends it clients.
 pub(super) fn stop_primary<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
     let side = facts.side(region);
     let was_primary = side.status.as_ref().is_some_and(|last| last.role == Role::Primary);
     let hangs = was_primary && side.failure.is_some() && side.is_current();
-    let has_no_clients = facts.has_data() || facts.is_sound() && facts.is_routed();
+    let has_no_clients = facts.has_data() || facts.is_sound() && !has_clients(facts, region);
     if has_no_clients && (facts.is(region, Role::Primary) || hangs) {
         run(facts, Job::Stop, region, Why::SecondPrimary)
     } else {

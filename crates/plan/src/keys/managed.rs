@@ -24,9 +24,10 @@ pub(crate) static SIDE: Object = Object {
 
 pub(crate) static POOLER: Object = Object {
     name: "a pooler",
-    doc: "One process of PgBouncer. The name of its agent alone is enough for Debian's package.",
+    doc: "One process of PgBouncer. The name of its agent or region alone is enough for Debian's package.",
     keys: &[
-        required("agent", Text, "The agent on its host. It must run as root, or as the user of PgBouncer."),
+        key("agent", Text, "The agent on its host. It must run as root, or as the user of PgBouncer."),
+        key("region", Region, "In place of `agent`: a region that has only this host, or has a side on it."),
         key("port", Shape::Whole(1, 65_535), "Its `listen_port`. Default: 6432."),
         key("socket", Text, "Its `unix_socket_dir`. Default: /var/run/postgresql."),
         key(
@@ -107,6 +108,11 @@ pub(crate) static COMMANDS: Object = Object {
         ),
         key("route", ACTION, "It points DNS or a pooler at the primary. It is repeated until it succeeds."),
         key(
+            "locate",
+            ACTION,
+            "It changes nothing, and has the output `target`: the hosts or regions to which `route` leads now. Baton calls it as often as `status`.",
+        ),
+        key(
             "drain",
             ACTION,
             "It takes `$BATON_SIDE` out of the traffic. With it and `admit`, all sides serve, and `status` has the output `share`.",
@@ -136,7 +142,7 @@ pub(crate) static VERB: Object = Object {
         key(
             "timeout",
             Duration,
-            "How long it may take. Default: 10s for `status`, 1h for `maintain`, 12h for `follow` and `rehearse`, and else 5m.",
+            "How long it may take. Default: 10s for `status` and `locate`, 1h for `maintain`, 12h for `follow` and `rehearse`, and else 5m.",
         ),
     ],
 };

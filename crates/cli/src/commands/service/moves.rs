@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use baton_client::view::{Mode, MoveList, MoveStatus, Pooler, Service};
+use baton_client::view::{Mode, MoveList, MoveStatus};
 use baton_client::{Client, MoveOptions, Origin};
 use baton_plan::duration::describe;
 use clap::ArgGroup;
@@ -73,31 +73,12 @@ pub(super) async fn run(arguments: MoveArgs) -> Result<Exit, Failure> {
     let mut list = client.move_services(&options, &origin).await?;
     let stop = if wait { follow(&client, &mut list, patience, change.output.format).await? } else { None };
     output::print(&list, change.output)?;
-    if !dry_run {
-        warn_of_poolers(&client, &list, change.output.format).await;
-    }
     let mut flaws = [(MoveStatus::Failed, Exit::RunFailed), (MoveStatus::Refused, Exit::Refused)].into_iter();
     match stop.or_else(|| Some(flaws.find(|(status, _)| has(&list, *status))?.1)) {
         Some(exit) if change.output.format != Format::Table => {
             Err(Failure::new(exit, format_move_counts(&list)))
         }
         exit => Ok(exit.unwrap_or(Exit::Done)),
-    }
-}
-
-/// A move waits for no pooler that fails. The moves count, even if this read fails.
-async fn warn_of_poolers(client: &Client, list: &MoveList, format: Format) {
-    let services = client.list_services(false).await.map(|all| all.services).unwrap_or_default();
-    for Service { name, poolers, .. } in services {
-        let is_moved = list.moves.iter().any(|one| one.service == name && one.run.is_some());
-        for Pooler { agent, port, .. } in poolers.iter().filter(|one| is_moved && one.state == "failed") {
-            stderr::notice(
-                &format!(
-                    "warning: the pooler at {agent}:{port} does not follow this move, so its clients may fail; see `baton status {name}`"
-                ),
-                format,
-            );
-        }
     }
 }
 

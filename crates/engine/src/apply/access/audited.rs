@@ -166,6 +166,7 @@ fn audited_command(command: &Command) -> Option<AuditedCommand<'_>> {
         | Command::RecordRescue { .. }
         | Command::RecordRelease { .. }
         | Command::RecordPooler { .. }
+        | Command::RecordEntryPoint { .. }
         | Command::Steer { .. }
         | Command::RecordClients { .. }
         | Command::RecordTrace { .. }

@@ -1,10 +1,12 @@
-//! Records the answers of `status` and `examine`, the progress of other verbs, and the results of a rescue.
+//! Records the answers of `status` and `examine`, the progress of other verbs, the results of a rescue, and the state of entry points.
 
 use baton_plan::finding::Finding;
 use baton_plan::managed::Capability;
 
 use crate::log::{Answer, Moment, Reply, Stamp};
-use crate::managed::{PoolerState, ProgressReport, Status, Surroundings, Transfer, TransferResult};
+use crate::managed::{
+    EntryPoint, Observation, PoolerState, ProgressReport, Status, Surroundings, Transfer, TransferResult,
+};
 use crate::state::State;
 
 impl State {
@@ -26,7 +28,10 @@ impl State {
         };
         let was_promoting = service.record.is_promoting() && service.primary() == Some(region);
         self.services.change_managed(at, name, Some("its status"), |record| {
-            record.note_status(region, answer.clone(), surroundings, asked, at.stamp, rules)
+            record.note_status(region, answer.clone(), surroundings, asked, at.stamp, rules);
+            if rules.records_entry_points() {
+                record.note_arrival();
+            }
         });
         if was_promoting
             && rules.keeps_whole_losses()
@@ -74,6 +79,19 @@ impl State {
     ) -> Reply {
         self.require_managed(name)?;
         self.services.change_managed(at, name, None, |record| record.note_pooler(index, state.clone()));
+        Ok(Answer::Done)
+    }
+
+    pub(crate) fn record_entry_point(
+        &mut self,
+        at: Moment,
+        name: &str,
+        entry_point: &EntryPoint,
+        seen: Option<&Observation>,
+    ) -> Reply {
+        let service = self.require_managed(name)?;
+        let seen = seen.filter(|_| service.can_observe(entry_point));
+        self.services.change_managed(at, name, None, |record| record.note_entry_point(entry_point, seen));
         Ok(Answer::Done)
     }
 

@@ -7,6 +7,7 @@ use baton_plan::service::lock_of_service;
 
 use crate::log::{Event, Moment, RunStatus};
 use crate::schedule::guard::stall::PATIENCE_MS;
+use crate::services::managed::Arrival;
 use crate::services::state::{Outage, OutageKind};
 use crate::state::State;
 use crate::triggers::message::NotificationMessage;
@@ -48,7 +49,8 @@ impl State {
     fn note_outage_of(&mut self, at: Moment, name: &str) {
         let Some((service, record)) = self.service(name) else { return };
         let (lost, is_over) = if let Some(managed) = self.records().managed(name) {
-            (managed.lost_primary().map(str::to_owned), managed.record.health.serves())
+            let is_barred = self.rules().records_entry_points() && managed.arrival() == Arrival::Barred;
+            (managed.lost_primary().map(str::to_owned), managed.record.health.serves() && !is_barred)
         } else {
             let outage = record.find_outage(&self.regions(), service, at.stamp.time_ms);
             let has_no_side = outage.is_some_and(|outage| outage.kind == OutageKind::NoSide);

@@ -8,7 +8,7 @@ use baton_plan::managed::{Job, Verb};
 use baton_plan::plan::StepIndex;
 
 use crate::log::Mode;
-use crate::managed::{Clearance, PoolerState, Relation, Role, ShareChange, Task};
+use crate::managed::{Clearance, EntryPoint, Relation, Role, ShareChange, Standing, Task};
 use crate::run::reason::Reason;
 use crate::run::step::Status;
 use crate::schedule::blocker::Blocker;
@@ -221,17 +221,16 @@ impl Judge<'_> {
     /// A hold ends by itself, so a primary is not stopped long after it began.
     fn require_hold(&self) -> Result<(), Verdict> {
         let (service, id) = (&self.service, self.task.began_ms);
-        for (index, pooler) in service.file.poolers.iter().enumerate() {
-            let why = match service.record.poolers.get(&index) {
-                Some(PoolerState::Failed(_)) => continue,
-                Some(PoolerState::Held(own))
-                    if *own == id && service.now.time_ms < self.runnable_ms + PATIENCE_MS =>
-                {
+        if let Some(why) = service.stranding(&self.task.side).filter(|_| self.task.acceptance.is_none()) {
+            return Err(refuse(why));
+        }
+        for pooler in &service.file.poolers {
+            let why = match service.observation(&EntryPoint::Pooler(pooler.clone())).standing {
+                standing if standing.flaw().is_some() => continue,
+                Standing::Held(own) if own == id && service.now.time_ms < self.runnable_ms + PATIENCE_MS => {
                     continue;
                 }
-                Some(PoolerState::Draining(own)) if *own == id => {
-                    "has a transaction that does not end within 5s"
-                }
+                Standing::Draining(own) if own == id => "has a transaction that does not end within 5s",
                 _ => "does not hold its clients in time",
             };
             return Err(self.wait(DRAIN_MS, format!("the pooler on {} {why}", pooler.agent)));

@@ -37,6 +37,7 @@ impl Session {
         let (limits, is_leaving, sends_canaries) =
             (Limits::of(&release), hello.leaving, hello.sends_canaries);
         let own = cluster.identity().cluster();
+        let reports_answers = hello.reports_answers;
         if let Some(reason) = cluster.read(|state| {
             admission::certificate_mismatch(&caller, &hello)
                 .or_else(|| admission::journal_mismatch(&hello, &own, state))
@@ -101,6 +102,7 @@ impl Session {
             // This must be committed before the agent is sent anything. If it fails, the agent connects again.
             term.proposer.propose(convert::recount(instance.clone(), &recount)).await.ok()?;
         }
+        term.answers.connect(&instance.agent, reports_answers, term.clock.now().time_ms);
         term.questions.connect(&instance.agent, &outgoing, answers_queries);
         term.canaries.connect(&instance.agent, &outgoing, sends_canaries);
         tracing::info!(agent = %instance.agent, "session opened");

@@ -132,6 +132,9 @@ impl Session {
             Message::CanaryReports(reports) => {
                 self.term.canaries.note_reports(&self.instance.agent, reports, self.term.clock.now());
             }
+            Message::Answers(report) => {
+                self.term.answers.note(&self.instance.agent, report, self.term.clock.now().time_ms);
+            }
             Message::QueryAnswer(ref answer) => self.forward_answer(answer.question, message),
         }
         Ok(())

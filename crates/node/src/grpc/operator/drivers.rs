@@ -18,6 +18,14 @@ pub(super) fn usable_form(
         file.driver = None;
     }
     let Automation::Service(service) = &new else { return Ok(new) };
+    if service.managed.as_ref().is_some_and(|file| file.has_keys_of_0_8())
+        && !state.rules().records_entry_points()
+    {
+        return Err(format!(
+            "service `{}` needs cluster version 8; upgrade all members, and run `baton cluster upgrade finalize`",
+            service.about.name
+        ));
+    }
     let Some(file) = service.managed.as_ref().filter(|file| file.has_verbs_of_0_7()) else { return Ok(new) };
     let name = &service.about.name;
     // Any agent may be chosen to send the canary.

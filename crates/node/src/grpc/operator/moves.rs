@@ -70,7 +70,7 @@ impl OperatorService {
         }
         match self.propose(command).await? {
             (revision, Answer::Moves(moves)) => in_place(|| {
-                let warnings = self.cluster.read(|state| state.describe_splits(&moves));
+                let warnings = self.cluster.read(|state| view::warnings(state, &moves));
                 Ok(MoveList {
                     warnings,
                     ..self.move_list(moves.iter().map(|one| self.view_move(one)), revision)?
@@ -136,7 +136,7 @@ impl OperatorService {
             }
             _ => self.view_move(started),
         });
-        Ok(MoveList { warnings: before.describe_splits(&started), ..self.move_list(views, revision)? })
+        Ok(MoveList { warnings: view::warnings(&before, &started), ..self.move_list(views, revision)? })
     }
 
     pub(super) fn view_move(&self, one: &ServiceMove) -> Handled<MoveView> {

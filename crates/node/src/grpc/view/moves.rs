@@ -5,6 +5,8 @@ use baton_engine::command::{Mode, MoveResult, ServiceMove};
 use baton_engine::run::{Run, Status};
 use baton_engine::{MoveQuestion, State};
 
+use baton_plan::managed::Job;
+
 use super::readiness::loss;
 use crate::clock::wall_ms;
 use crate::grpc::convert::decision_name;
@@ -41,7 +43,15 @@ pub(crate) fn planned(state: &State, one: &ServiceMove) -> api::MoveView {
 /// The move that a run makes.
 pub(crate) fn of_run(state: &State, run: &Run, now_ms: u64) -> Option<api::MoveView> {
     let (one, summary, questions) = (run.as_move()?, state.summary(run), state.move_questions(run, now_ms));
+    let stray = (run.move_status() == Status::Succeeded).then(|| stray_clients(state, &one)).flatten();
     let status = match run.move_status() {
+        _ if let Some((needs_person, _)) = stray => {
+            if needs_person {
+                "needs_person"
+            } else {
+                "moving"
+            }
+        }
         Status::Succeeded => "succeeded",
         status if status.has_ended() => "failed",
         _ if !questions.is_empty() => "needs_person",
@@ -55,13 +65,42 @@ pub(crate) fn of_run(state: &State, run: &Run, now_ms: u64) -> Option<api::MoveV
     Some(api::MoveView {
         status: status.into(),
         run: summary.id,
-        reason: failure.or(summary.reason).unwrap_or_default(),
+        reason: stray.map(|(_, why)| why).or(failure).or(summary.reason).unwrap_or_default(),
         steps: summary.steps,
         steps_done: summary.done,
         loss: state.move_loss(&one, Some(run), wall_ms()).into_iter().map(loss).collect(),
         questions: questions.into_iter().map(question).collect(),
         ..planned(state, &one)
     })
+}
+
+/// Why no client has followed the newest move of a service, and whether that needs a person.
+fn stray_clients(state: &State, one: &ServiceMove) -> Option<(bool, String)> {
+    let now = state.stamp_at(wall_ms());
+    let service = state.managed(&one.service, now).filter(|service| service.awaits_entry_point())?;
+    let last =
+        service.record.ended.iter().rfind(|ended| ended.task.job == Job::Move && ended.failure.is_none())?;
+    if one.result != MoveResult::Run(last.run.clone()) {
+        return None;
+    }
+    let decision = baton_pilot::decide(state, &one.service, now)?;
+    Some((decision.question.is_some(), decision.problems.into_iter().next()?.what))
+}
+
+/// The warnings of moves that begin now.
+pub(crate) fn warnings(state: &State, moves: &[ServiceMove]) -> Vec<String> {
+    let mut all = state.describe_splits(moves);
+    let going = moves.iter().filter(|one| matches!(one.result, MoveResult::Planned | MoveResult::Run(_)));
+    for service in going.filter_map(|one| state.managed(&one.service, state.stamp)) {
+        let flawed = service.entry_points().into_iter().filter(|(_, seen)| seen.standing.flaw().is_some());
+        all.extend(flawed.map(|(entry_point, _)| {
+            format!(
+                "{entry_point} does not follow this move, so its clients may fail; see `baton status {}`",
+                service.name
+            )
+        }));
+    }
+    all
 }
 
 /// What a person should know before a run begins.

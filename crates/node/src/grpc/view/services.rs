@@ -4,9 +4,10 @@ use baton_api as api;
 use baton_engine::RegionStatus;
 use baton_engine::State;
 use baton_engine::clients::RenewalGap;
-use baton_engine::managed::{Next, PoolerState, RestartEnd, Role, SideState};
+use baton_engine::managed::{EntryPoint, Next, RestartEnd, Role, SideState, Standing};
 use baton_engine::services::ManagedService;
 use baton_lease::Lease;
+use baton_pilot::describe_entry_point;
 use baton_plan::managed::ManagedSide;
 
 use super::clients;
@@ -53,6 +54,7 @@ pub(crate) fn service(state: &State, name: &str, is_listed: bool) -> Option<api:
             .collect(),
         needs: service.needs.clone(),
         poolers: managed.as_ref().map(poolers).unwrap_or_default(),
+        entry_points: managed.as_ref().map(entry_points).unwrap_or_default(),
         restart: managed.as_ref().and_then(|managed| restart(state, managed)),
         can_move: managed.is_some() || service.move_plan.is_some() || service.join_plan.is_some(),
         problems: decision.problems.into_iter().map(problem).collect(),
@@ -83,20 +85,43 @@ fn restart(state: &State, service: &ManagedService<'_>) -> Option<api::RestartVi
     })
 }
 
+fn entry_points(service: &ManagedService<'_>) -> Vec<api::EntryPointView> {
+    let views = service.entry_points().into_iter().map(|(entry_point, seen)| {
+        let kind = match entry_point {
+            EntryPoint::Pooler(_) => "pooler",
+            EntryPoint::Route => "route",
+            EntryPoint::Balancer(_) => "balancer",
+            EntryPoint::Sentinel(_) => "sentinel",
+        };
+        api::EntryPointView {
+            kind: kind.to_owned(),
+            name: entry_point.to_string(),
+            agent: entry_point.agent().map(str::to_owned),
+            leads_to: seen.side().map(str::to_owned),
+            is_in_line: seen.side().is_some()
+                && seen.side() == service.primary()
+                && seen.standing.flaw().is_none(),
+            summary: describe_entry_point(service, &seen),
+        }
+    });
+    views.collect()
+}
+
 fn poolers(service: &ManagedService<'_>) -> Vec<api::PoolerView> {
-    let views = service.file.poolers.iter().enumerate().map(|(index, pooler)| {
-        let (state, summary) = match service.record.poolers.get(&index) {
-            Some(PoolerState::Pointed(region)) => ("pointed", format!("sends clients to {region}")),
-            Some(PoolerState::Draining(_)) => ("draining", "waits for its transactions to end".to_owned()),
-            Some(PoolerState::Held(_)) => ("held", "was told to hold its clients".to_owned()),
-            Some(PoolerState::Failed(_)) => ("failed", "is out of line".to_owned()),
-            None => ("unknown", "has not answered yet".to_owned()),
+    let views = service.file.poolers.iter().map(|pooler| {
+        let seen = service.observation(&EntryPoint::Pooler(pooler.clone()));
+        let state = match seen.standing {
+            Standing::Unasked => "unknown",
+            Standing::Obedient => "pointed",
+            Standing::Draining(_) => "draining",
+            Standing::Held(_) => "held",
+            Standing::Faulty(_) | Standing::Stuck(_) | Standing::Unobserved(_) => "failed",
         };
         api::PoolerView {
             agent: pooler.agent.clone(),
             port: pooler.port.into(),
             state: state.to_owned(),
-            summary,
+            summary: describe_entry_point(service, &seen),
         }
     });
     views.collect()

@@ -682,6 +682,16 @@ fn manage_notes(writer: &mut Writer) {
             writer.apply(command).expect("it is taken");
         }
     }
+    if writer.state.rules().records_entry_points() {
+        let agent = writer.state.agents.by_name.keys().next().expect("an agent").clone();
+        let (target, standing) =
+            (managed::Target::Side("east".into()), managed::Standing::Stuck("why".into()));
+        let seen = managed::Observation { target, is_split: true, since_ms: 5, ttl_ms: 7, standing };
+        let entry_point = managed::EntryPoint::Balancer(agent).into();
+        let record =
+            Command::RecordEntryPoint { service: "notes".into(), entry_point, seen: Some(seen.into()) };
+        writer.apply(record).expect("it is taken");
+    }
 }
 
 fn add_hosts(writer: &mut Writer) {

@@ -129,6 +129,7 @@ fn side(
     let (agent, address) = match get("agent") {
         Some(field) => (parse_word(field, "the name of an agent", "._-"), None),
         None => hosts
+            .of_sides
             .get(region.as_ref()?)
             .cloned()
             .unwrap_or_else(|| Err("the side has no `agent`".to_owned()))

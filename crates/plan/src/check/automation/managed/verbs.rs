@@ -109,6 +109,7 @@ impl Verbs {
                 ("synchronize", is_synchronous),
                 ("export", has("import")),
                 ("import", has("export")),
+                ("route", has("locate")),
             ],
         };
         if let Some(name) = verbs
@@ -236,7 +237,7 @@ fn as_template(name: &str, verb: &Node, sides: &[ManagedSide]) -> Node {
     };
     if verb.child_node("timeout").is_none() {
         let timeout = match name {
-            "status" => "10s",
+            "status" | "locate" => "10s",
             "examine" | "export" | "import" | "guard" | "release" => "30s",
             "maintain" => "1h",
             "follow" | "rehearse" => "12h",
@@ -245,7 +246,7 @@ fn as_template(name: &str, verb: &Node, sides: &[ManagedSide]) -> Node {
         spec.push(entry("timeout", text(timeout)));
     }
     // An agent asks before it begins any other verb, so the cluster knows which attempts can act.
-    let only_reads = matches!(name, "status" | "examine" | "prepare" | "rehearse");
+    let only_reads = matches!(name, "status" | "locate" | "examine" | "prepare" | "rehearse");
     spec.push(entry("idempotent", node(Value::Bool(only_reads, only_reads.to_string()))));
     let given: &[&str] = match name {
         "follow" => &[DISCARD],

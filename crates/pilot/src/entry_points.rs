@@ -1,13 +1,18 @@
-//! What the poolers of a service should do now, and which of them are out of line.
+//! The entry points of a service: where they should lead, where they do, and what people learn of the difference.
 
-use baton_engine::managed::{PoolerState, Role};
+mod problems;
+mod sighting;
+
+use baton_engine::managed::{Observation, Role};
+use baton_engine::services::Arrival;
 use baton_engine::{Stamp, State};
 use baton_lease::Ports;
 
+pub use self::problems::describe_entry_point;
+pub(crate) use self::problems::{cause, concerns, outage};
+pub use self::sighting::Sighting;
 use crate::canary::Results;
-use crate::concern::{Concern, concern};
 use crate::facts::Facts;
-use crate::problems::show;
 
 /// The order for all poolers of a service.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,23 +50,18 @@ pub fn pooler_order(state: &State, name: &str, now: Stamp) -> Option<PoolerOrder
     service.record.is_promoting().then(|| PoolerOrder::Expect(primary.to_owned()))
 }
 
-pub(crate) fn concerns(facts: &Facts<'_>) -> Vec<Concern> {
-    let service = &facts.service;
-    let found = service.file.poolers.iter().enumerate().filter_map(|(index, pooler)| {
-        let why = match service.record.poolers.get(&index) {
-            Some(PoolerState::Failed(why)) => why,
-            Some(PoolerState::Pointed(region)) if region == facts.primary => return None,
-            _ if facts.moving().is_some() => return None,
-            _ => "it has not been pointed at the primary yet",
-        };
-        Some(concern(
-            false,
-            format!(
-                "the pooler of {} at {}:{} is out of line: {why}",
-                service.name, pooler.agent, pooler.port
-            ),
-            show(facts),
-        ))
-    });
-    found.collect()
+/// Whether some entry point may still send clients to a side other than the primary.
+pub(crate) fn has_clients(facts: &Facts<'_>, region: &str) -> bool {
+    let may_send =
+        |seen: &Observation| seen.side() == Some(region) || seen.is_split || facts.now_ms < seen.since_ms;
+    !facts.is_routed() || facts.service.entry_points().iter().any(|(_, seen)| may_send(seen))
+}
+
+/// Since when no entry point has led to a side that serves, in cluster time.
+pub(crate) fn barred_since_ms(facts: &Facts<'_>) -> Option<u64> {
+    (facts.service.arrival() == Arrival::Barred).then(|| {
+        let changes = facts.service.entry_points().into_iter().map(|(_, seen)| seen.since_ms);
+        let roles = facts.regions().filter(|region| !facts.has_data() || *region == facts.primary);
+        changes.chain(roles.map(|region| facts.side(region).since_ms)).max().unwrap_or(0).min(facts.now_ms)
+    })
 }
