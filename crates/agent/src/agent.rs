@@ -157,10 +157,10 @@ async fn run_with(
             .await
             .with_context(|| format!("cannot answer HAProxy on {address}; does another process use it?"))?;
     }
+    let mut sentinel = None;
     if let Some((settings, routes)) = config.sentinel.clone().zip(served.clone()) {
-        baton_drivers::sentinel::serve(settings, Routes::directory(routes), crate::secret::read)
-            .await
-            .context("cannot answer as a sentinel")?;
+        let serving = crate::routes::sentinel::serve(settings, &config.servers, routes);
+        sentinel = Some(serving.await.context("cannot answer as a sentinel")?);
     }
     if let Some((address, routes)) = config.observe.zip(served) {
         let observation = Observation {
@@ -190,6 +190,7 @@ async fn run_with(
         answers,
         drain: Arc::clone(&drain),
         routes,
+        sentinel,
         canaries,
     };
     let reporting = BTreeMap::new();

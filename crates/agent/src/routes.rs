@@ -2,19 +2,17 @@
 
 pub(crate) mod agent_check;
 pub(crate) mod answers;
+pub(crate) mod sentinel;
 
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::{fs, io};
 
-use baton_drivers::sentinel::Directory;
+use baton_drivers::sentinel::Peer;
 use baton_storage::codec::{self, Record};
 use baton_storage::file::write_durably;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
-
-/// The clients of Sentinel cannot name a limit themselves.
-const MAX_REPLICA_LAG_S: u32 = 30;
 
 /// The routes to all sides.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,6 +22,9 @@ pub(crate) struct Routes {
     /// A leader keeps them up to date.
     #[serde(skip)]
     pub(crate) is_current: bool,
+    /// The other agents that answer the clients of Sentinel, once a leader has named them. They have a file of their own.
+    #[serde(skip)]
+    pub(crate) sentinels: Option<BTreeMap<String, Peer>>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -65,34 +66,6 @@ impl Routes {
             .map(|(side, route)| (side.as_str(), route))
     }
 
-    /// The services of Redis in these routes, now and after each change.
-    pub(crate) fn directory(mut routes: watch::Receiver<Routes>) -> watch::Receiver<Directory> {
-        let (sender, receiver) = watch::channel(Directory::default());
-        routes.mark_changed();
-        tokio::spawn(async move {
-            while routes.changed().await.is_ok() {
-                let routes = routes.borrow_and_update();
-                let entry = |(side, route): (&str, &Route)| {
-                    Some((side.split_once('/')?.0.to_owned(), route.redis.clone()))
-                };
-                sender.send_replace(Directory {
-                    primaries: routes
-                        .redis_sides()
-                        .filter(|(_, route)| route.is_used == Some(true))
-                        .filter_map(entry)
-                        .collect(),
-                    copies: routes
-                        .redis_sides()
-                        .filter(|(_, route)| route.lag_s.is_some_and(|lag_s| lag_s < MAX_REPLICA_LAG_S))
-                        .filter_map(entry)
-                        .collect(),
-                    is_current: routes.is_current,
-                });
-            }
-        });
-        receiver
-    }
-
     /// Reads the stored routes. What is sent to the first half reaches the second once it is stored, so that a restart
     /// takes no answer back.
     pub(crate) fn open(data_dir: &Path) -> (watch::Sender<Routes>, watch::Receiver<Routes>) {
@@ -111,7 +84,10 @@ impl Routes {
             .sides
             .iter_mut()
             .for_each(|(side, route)| route.redis = values.remove(side).unwrap_or_default());
-        let mut written = [Vec::new(), Vec::new()];
+        let of_sentinels = path.with_extension("sentinels");
+        routes.sentinels =
+            serde_json::from_slice(&fs::read(&of_sentinels).unwrap_or_default()).unwrap_or_default();
+        let mut written = [Vec::new(), Vec::new(), Vec::new()];
         let (sender, mut received) = watch::channel(routes.clone());
         let (stored, served) = watch::channel(routes);
         tokio::spawn(async move {
@@ -121,6 +97,14 @@ impl Routes {
                     BTreeMap::from_iter(routes.redis_sides().map(|(side, route)| (side, &route.redis)));
                 let files = [
                     (of_redis.clone(), serde_json::to_vec(&values).unwrap_or_default()),
+                    (
+                        of_sentinels.clone(),
+                        routes
+                            .sentinels
+                            .as_ref()
+                            .and_then(|all| serde_json::to_vec(all).ok())
+                            .unwrap_or_default(),
+                    ),
                     (path.clone(), codec::encode(&routes)),
                 ];
                 for ((path, bytes), last) in files.into_iter().zip(&mut written) {
@@ -145,7 +129,7 @@ mod tests {
 
     fn routes(sides: &[(&str, Option<bool>)]) -> Routes {
         let sides = sides.iter().map(|&(side, is_used)| (side.into(), Route { is_used, ..Route::default() }));
-        Routes { sides: sides.collect(), is_current: false }
+        Routes { sides: sides.collect(), ..Routes::default() }
     }
 
     #[test]

@@ -52,6 +52,8 @@ pub(crate) struct AgentIdentity {
     pub(crate) drain: Arc<DrainState>,
     /// Only with a port on which balancers can ask.
     pub(crate) routes: Option<watch::Sender<Routes>>,
+    /// How the clients of Sentinel reach it, if it answers them.
+    pub(crate) sentinel: Option<baton_drivers::sentinel::Peer>,
     /// A simulated agent has none.
     pub(crate) canaries: Option<Canaries>,
 }
@@ -351,6 +353,11 @@ impl Session<'_> {
                 }
                 if let Some(routes) = &self.identity.routes {
                     routes.send_modify(|routes| routes.update(news, is_complete));
+                }
+            }
+            Ok(FromLeader::Sentinels(others)) => {
+                if let Some(routes) = &self.identity.routes {
+                    routes.send_modify(|routes| routes.sentinels = Some(others));
                 }
             }
             Ok(FromLeader::Canaries(orders)) => {

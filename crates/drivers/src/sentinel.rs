@@ -1,29 +1,39 @@
 //! Tells the clients of Redis Sentinel where the primary is. It changes nothing, and its answers never fence.
 
+mod directory;
+mod events;
+mod fields;
 mod reply;
+mod request;
 mod session;
+mod view;
 
 use std::collections::BTreeMap;
+use std::io::Write;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use redis::FromRedisValue;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
+use futures::future::join_all;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{Semaphore, mpsc, watch};
-use tokio::task::JoinSet;
+use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use self::session::{Primaries, Primary, Session};
+pub use self::directory::{Directory, Peer, Side};
+use self::session::Session;
+use self::view::View;
 use crate::net::{Stream, tls};
 use crate::redis::Connection;
 
-/// Well below the agent's limit of open files.
 const MAX_CONNECTIONS: u64 = 10_000;
-const MAX_REQUEST_BYTES: u64 = 16 << 10;
+/// The limit of open files under which an agent takes all its connections. Clients get half, and its other work the rest.
+pub const OPEN_FILES: u64 = 2 * MAX_CONNECTIONS;
+/// Clients recognise these words.
+const FULL: &[u8] = b"-ERR max number of clients reached\r\n";
+const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 /// For the handshake, the login, and each answer.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(10);
 const PROBE_INTERVAL: Duration = Duration::from_millis(250);
@@ -36,23 +46,14 @@ const NEWS_DELAY: Duration = Duration::from_secs(2);
 pub struct Settings {
     /// Its address.
     pub listen: SocketAddr,
+    /// The host and the port at which clients reach it, if the agent cannot find them itself.
+    pub announce: Option<(String, u16)>,
     /// Where the password of its clients is: `env:NAME` or `file:PATH`.
     pub password: Option<String>,
     /// The PEM files with its certificate and its key.
     pub tls: Option<(PathBuf, PathBuf)>,
     /// The services, by further names under which clients know them.
     pub aliases: BTreeMap<String, String>,
-}
-
-/// What an agent knows of the services of Redis.
-#[derive(Debug, Clone, Default)]
-pub struct Directory {
-    /// The values of each primary, by service.
-    pub primaries: BTreeMap<String, BTreeMap<String, String>>,
-    /// The service and the values of each copy at which clients can read.
-    pub copies: Vec<(String, BTreeMap<String, String>)>,
-    /// A leader would tell the agent of a change.
-    pub is_current: bool,
 }
 
 /// Reads a secret from its place.
@@ -64,6 +65,7 @@ pub type ReadSecret = fn(&str) -> Result<String, String>;
 /// If the address, the password or the certificate cannot be used.
 pub async fn serve(
     settings: Settings,
+    own: Peer,
     directory: watch::Receiver<Directory>,
     read: ReadSecret,
 ) -> Result<()> {
@@ -73,124 +75,137 @@ pub async fn serve(
         .await
         .with_context(|| format!("cannot listen on {}; does a sentinel still run?", settings.listen))?;
     rustix::net::sockopt::set_socket_keepalive(&listener, true)?;
-    let (settings, (sender, primaries)) = (Arc::new(settings), watch::channel(Primaries::new()));
-    tokio::spawn(follow(Arc::clone(&settings), directory, sender, read));
+    let (sender, view) = watch::channel(Arc::default());
+    tokio::spawn(follow(own, directory, sender, read));
     let files = rustix::process::getrlimit(rustix::process::Resource::Nofile).current.unwrap_or(u64::MAX);
-    let room = Arc::new(Semaphore::new(usize::try_from(MAX_CONNECTIONS.min(files / 2))?));
-    tokio::spawn(async move {
-        loop {
-            let Ok((stream, _)) = listener.accept().await else {
-                sleep(PROBE_INTERVAL).await;
-                continue;
-            };
-            let Ok(place) = Arc::clone(&room).try_acquire_owned() else { continue };
-            let (settings, primaries) = (Arc::clone(&settings), primaries.clone());
-            tokio::spawn(async move { (converse(stream, &settings, primaries, read).await, drop(place)) });
-        }
-    });
+    let most = usize::try_from(MAX_CONNECTIONS.min(files / 2))?;
+    if files < OPEN_FILES {
+        tracing::warn!(
+            "this agent may open {files} files, so it takes only {most} clients of Sentinel; raise its hard limit to {OPEN_FILES}"
+        );
+    }
+    tokio::spawn(accept(listener, most, Arc::new(settings), view, read));
     Ok(())
 }
 
-/// Clients believe the first answer. So without a leader, the last primary or one of its last copies must answer as the primary.
-async fn follow(
+async fn accept(
+    listener: TcpListener,
+    most: usize,
     settings: Arc<Settings>,
-    mut directory: watch::Receiver<Directory>,
-    sender: watch::Sender<Primaries>,
+    view: watch::Receiver<Arc<View>>,
     read: ReadSecret,
 ) {
-    let address = |side: &BTreeMap<String, String>| {
-        ["host", "port"].map(|name| side.get(name).cloned().unwrap_or_default())
+    let (room, mut next_warning) = (Arc::new(Semaphore::new(most)), Instant::now());
+    let mut warn = |why: &str| {
+        if Instant::now() >= next_warning {
+            next_warning = Instant::now() + WARNING_INTERVAL;
+            tracing::warn!("clients of Sentinel are refused: {why}");
+        }
     };
-    let mut last_copies = Vec::new();
     loop {
-        let Directory { primaries, copies, is_current } = directory.borrow_and_update().clone();
-        if is_current {
-            last_copies.clone_from(&copies);
-        }
-        let judged = primaries.into_iter().map(|(service, side)| {
-            let successors = last_copies.iter().filter(|(own, _)| *own == service).map(|(_, copy)| copy);
-            let candidates = Vec::from_iter([&side].into_iter().chain(successors).cloned());
-            let copies =
-                copies.iter().filter(|(own, _)| *own == service).map(|(_, copy)| address(copy)).collect();
-            async move {
-                let password =
-                    || side.get("client-password").and_then(|place| read(place).ok()).unwrap_or_default();
-                for one in candidates {
-                    if is_current
-                        || timeout(PROBE_TIMEOUT, Connection::finds_primary(&one, &password())).await
-                            == Ok(Some(true))
-                    {
-                        return (service, Primary { address: address(&one), is_up: true, copies });
-                    }
-                }
-                (service, Primary { address: address(&side), is_up: false, copies })
+        match (listener.accept().await, Arc::clone(&room).try_acquire_owned()) {
+            (Ok((stream, _)), Ok(place)) => {
+                let (settings, view) = (Arc::clone(&settings), view.clone());
+                tokio::spawn(async move { (converse(stream, &settings, view, read).await, drop(place)) });
             }
-        });
-        let mut all = Primaries::from_iter(JoinSet::from_iter(judged).join_all().await);
-        all.extend(Vec::from_iter(
-            settings
-                .aliases
-                .iter()
-                .filter_map(|(alias, service)| Some((alias.clone(), all.get(service)?.clone()))),
-        ));
-        if all != *sender.borrow() {
-            sender.send_replace(all);
+            (Ok((stream, _)), Err(_)) => {
+                warn(&format!(
+                    "{most} are connected, and this agent takes no more; give further agents --sentinel, and spread the clients"
+                ));
+                let _ = stream.into_std().and_then(|mut stream| stream.write(FULL));
+            }
+            (Err(error), _) => {
+                warn(&error.to_string());
+                sleep(PROBE_INTERVAL).await;
+            }
         }
-        if let Ok(Err(_)) =
-            timeout(if is_current { Duration::MAX } else { PROBE_INTERVAL }, directory.changed()).await
-        {
+    }
+}
+
+async fn follow(
+    own: Peer,
+    mut directory: watch::Receiver<Directory>,
+    sender: watch::Sender<Arc<View>>,
+    read: ReadSecret,
+) {
+    loop {
+        let known = directory.borrow_and_update().clone();
+        let searches = known.services.iter().map(async |(service, sides)| {
+            Some((service.as_str(), find_primary(sides, known.is_current, read).await?))
+        });
+        let found = join_all(searches).await.into_iter().flatten().collect();
+        let view = sender.borrow().next(&own, &known, &found);
+        if view != **sender.borrow() {
+            sender.send_replace(Arc::new(view));
+        }
+        let patience = if known.is_current { Duration::MAX } else { PROBE_INTERVAL };
+        if let Ok(Err(_)) = timeout(patience, directory.changed()).await {
             return;
         }
     }
 }
 
+/// Clients believe the first answer. So without a leader, the last primary or one of its last copies must answer as the primary.
+async fn find_primary(sides: &[Side], has_leader: bool, read: ReadSecret) -> Option<&Side> {
+    let last = sides.iter().find(|side| side.is_primary)?;
+    if has_leader {
+        return Some(last);
+    }
+    let password = last.values.get("client-password").and_then(|place| read(place).ok()).unwrap_or_default();
+    let mut candidates = vec![last];
+    candidates.extend(sides.iter().filter(|side| side.is_readable));
+    for side in candidates {
+        if timeout(PROBE_TIMEOUT, Connection::finds_primary(&side.values, &password)).await == Ok(Some(true))
+        {
+            return Some(side);
+        }
+    }
+    None
+}
+
 async fn converse(
     stream: TcpStream,
     settings: &Settings,
-    mut primaries: watch::Receiver<Primaries>,
+    mut view: watch::Receiver<Arc<View>>,
     read: ReadSecret,
 ) -> Option<()> {
     stream.set_nodelay(true).ok()?;
-    let stream: Stream = match &settings.tls {
+    let mut stream: Stream = match &settings.tls {
         Some((certificate, key)) => Box::new(
             timeout(CLIENT_TIMEOUT, tls::acceptor(certificate, key).ok()?.accept(stream)).await.ok()?.ok()?,
         ),
         None => Box::new(stream),
     };
     let mut session = Session::new(settings.password.as_deref().map(read).transpose().ok()?);
-    let ((input, mut output), (sender, mut requests)) = (tokio::io::split(stream), mpsc::channel(1));
-    let _reader = JoinSet::from_iter([read_requests(input, sender)]);
-    let login_deadline = Instant::now() + CLIENT_TIMEOUT;
+    let (mut input, login_deadline) = (Vec::new(), Instant::now() + CLIENT_TIMEOUT);
     let mut news_due: Option<Instant> = None;
     while !session.has_quit {
-        let answer = tokio::select! {
-            request = requests.recv() => session.answer(&request?, &primaries.borrow()),
-            Ok(()) = primaries.changed(), if session.is_subscribed() && news_due.is_none() => {
-                news_due = session.has_news(&primaries.borrow_and_update()).then(|| Instant::now() + NEWS_DELAY);
-                continue;
-            }
-            () = sleep_until(news_due.unwrap_or(login_deadline)), if news_due.is_some() => {
-                news_due = None;
-                session.publish(&primaries.borrow_and_update())
-            }
-            () = sleep_until(login_deadline), if !session.is_logged_in() => return None,
+        // The borrow ends here, so that no slow client holds the view.
+        let answer = session.answer_next(&mut input, &view.borrow());
+        let answer = match answer {
+            Some(answer) => answer,
+            None => tokio::select! {
+                count = stream.read_buf(&mut input) => {
+                    count.ok().filter(|count| *count > 0)?;
+                    continue;
+                }
+                Ok(()) = view.changed(), if session.is_subscribed() && news_due.is_none() => {
+                    let view = view.borrow_and_update();
+                    if session.would_hear_of_a_move(&view) {
+                        news_due = Some(Instant::now() + NEWS_DELAY);
+                        continue;
+                    }
+                    session.publish(&view)
+                }
+                () = sleep_until(news_due.unwrap_or(login_deadline)), if news_due.is_some() => {
+                    news_due = None;
+                    session.publish(&view.borrow_and_update())
+                }
+                () = sleep_until(login_deadline), if !session.is_logged_in() => return None,
+            },
         };
-        timeout(CLIENT_TIMEOUT, async {
-            output.write_all(answer.as_bytes()).await.and(output.flush().await)
-        })
-        .await
-        .ok()?
-        .ok()?;
+        let sending = async { stream.write_all(answer.as_bytes()).await.and(stream.flush().await) };
+        timeout(CLIENT_TIMEOUT, sending).await.ok()?.ok()?;
     }
     Some(())
-}
-
-/// It ends at a request that is too long, or no list of words.
-async fn read_requests(input: impl AsyncRead + Unpin, requests: mpsc::Sender<Vec<String>>) -> Option<()> {
-    let (mut input, mut decoder) = (input.take(0), Default::default());
-    loop {
-        input.set_limit(MAX_REQUEST_BYTES);
-        let request = redis::parse_redis_value_async(&mut decoder, &mut input).await.ok()?;
-        requests.send(Vec::from_owned_redis_value(request).ok()?).await.ok()?;
-    }
 }

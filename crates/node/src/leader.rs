@@ -30,6 +30,7 @@ mod rescue;
 mod room;
 mod routes;
 mod schedule;
+mod sentinels;
 mod service_checks;
 mod sessions;
 pub(crate) mod sides;

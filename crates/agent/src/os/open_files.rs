@@ -1,4 +1,4 @@
-//! The agent's limit of open files. Canaries need many, and some programs of steps fail under a high limit.
+//! The agent's limit of open files. Canaries and the clients of Sentinel need many, and some programs of steps fail under a high limit.
 
 use std::sync::OnceLock;
 
@@ -9,12 +9,13 @@ pub(crate) const VARIABLE: &str = "BATON_OPEN_FILES";
 
 static FIRST: OnceLock<u64> = OnceLock::new();
 
-/// Raises the limit if this many files need that. False if the host does not permit it.
+/// Raises the limit if this many files need that. False if the host permits only fewer.
 pub(crate) fn allow(files: u64) -> bool {
     let limit = getrlimit(Resource::Nofile);
     let Some(current) = limit.current.filter(|current| *current < files) else { return true };
     FIRST.get_or_init(|| current);
-    setrlimit(Resource::Nofile, Rlimit { current: Some(files), ..limit }).is_ok()
+    let permitted = limit.maximum.map_or(files, |most| most.min(files));
+    setrlimit(Resource::Nofile, Rlimit { current: Some(permitted), ..limit }).is_ok() && permitted == files
 }
 
 /// The limit with which the agent was started, if it has been raised.

@@ -1,5 +1,6 @@
 //! Converts between the agent's types and the messages of `agent.proto`.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -8,6 +9,7 @@ use baton_api::action::Action as WireAction;
 use baton_api::from_agent::Message as Up;
 use baton_api::to_agent::Message as Down;
 use baton_api::{FromAgent, ToAgent};
+use baton_drivers::sentinel::Peer;
 
 use super::{AgentIdentity, ToLeader};
 use crate::attempt::{Action, Assignment, Call, Cause, FOOTPRINT, Key, MISSING_OUTPUTS, Outcome, Report};
@@ -40,12 +42,14 @@ pub(crate) enum FromLeader {
         is_complete: bool,
         wants_answers: bool,
     },
+    Sentinels(BTreeMap<String, Peer>),
     Canaries(CanaryOrders),
 }
 
 pub(super) fn hello(identity: &AgentIdentity, owner: Option<&Owner>, starts: bool) -> FromAgent {
     let config = &identity.config;
     let held = identity.held.borrow().values().map(key_to_wire).collect();
+    let others = identity.routes.as_ref().and_then(|routes| routes.borrow().sentinels.clone());
     wrap(Up::Hello(wire::Hello {
         name: config.name.clone(),
         region: config.region.clone(),
@@ -68,7 +72,15 @@ pub(super) fn hello(identity: &AgentIdentity, owner: Option<&Owner>, starts: boo
         serves_routes: identity.routes.is_some(),
         sends_canaries: identity.canaries.is_some(),
         leaving: identity.drain.has_begun(),
+        sentinel: identity.sentinel.clone().map(sentinel_to_wire),
+        other_sentinels: others.map(|others| wire::Sentinels {
+            agents: others.into_iter().map(|(name, peer)| (name, sentinel_to_wire(peer))).collect(),
+        }),
     }))
+}
+
+fn sentinel_to_wire(Peer { host, port, aliases, is_down }: Peer) -> wire::Sentinel {
+    wire::Sentinel { host, port: port.into(), aliases, is_down }
 }
 
 pub(super) fn renew(sequence: u64, answered: u64, leaving: bool) -> FromAgent {
@@ -147,10 +159,20 @@ pub(crate) fn from_wire(message: ToAgent) -> Result<FromLeader, String> {
                 (side, Route { is_used, is_moving, lag_s, redis })
             };
             return Ok(FromLeader::Routes {
-                news: Routes { sides: sides.into_iter().map(convert).collect(), is_current: true },
+                news: Routes {
+                    sides: sides.into_iter().map(convert).collect(),
+                    is_current: true,
+                    sentinels: None,
+                },
                 is_complete,
                 wants_answers,
             });
+        }
+        Down::Sentinels(wire::Sentinels { agents }) => {
+            let convert = |(name, wire::Sentinel { host, port, aliases, is_down })| {
+                Some((name, Peer { host, port: u16::try_from(port).ok()?, aliases, is_down }))
+            };
+            return Ok(FromLeader::Sentinels(agents.into_iter().filter_map(convert).collect()));
         }
         Down::Query(query) => return Ok(FromLeader::Query(query.question, query_from_wire(query)?)),
         Down::Canaries(wire::Canaries { names, changed }) => {

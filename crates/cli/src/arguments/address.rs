@@ -10,6 +10,13 @@ pub(crate) fn parse_address(text: &str) -> Result<String, String> {
     check_address(text).map(|()| text.to_owned())
 }
 
+/// The same in two parts. An IPv6 address loses its brackets.
+pub(crate) fn parse_host_and_port(text: &str) -> Result<(String, u16), String> {
+    check_address(text)?;
+    let (host, port) = text.rsplit_once(':').unwrap_or_default();
+    Ok((host.trim_matches(['[', ']']).to_owned(), port.parse().unwrap_or_default()))
+}
+
 /// Parses an address to listen on, and resolves its host name.
 pub(crate) fn parse_listen_address(text: &str) -> Result<SocketAddr, String> {
     let addresses = text.to_socket_addrs().map_err(|error| format!("{error}; HOST:PORT is expected"))?;

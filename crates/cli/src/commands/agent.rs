@@ -15,7 +15,7 @@ use baton_plan::native::FAULTS;
 use clap::Subcommand;
 use tokio::time::{sleep, timeout};
 
-use crate::arguments::address::parse_listen_address;
+use crate::arguments::address::{parse_host_and_port, parse_listen_address};
 use crate::arguments::connection::{duration, split_list};
 use crate::arguments::region_name;
 use crate::commands::access::create_invitation;
@@ -152,6 +152,10 @@ struct StartArgs {
     /// Answer the clients of Redis Sentinel on this address
     #[arg(long, value_name = "HOST:PORT", value_parser = parse_listen_address)]
     sentinel: Option<SocketAddr>,
+    /// The address at which these clients reach this agent, for the other agents to name [default: that of --sentinel,
+    /// or the one from which this host reaches the coordinators]
+    #[arg(long, value_name = "HOST:PORT", value_parser = parse_host_and_port, requires = "sentinel")]
+    sentinel_announce: Option<(String, u16)>,
     /// Where the password of these clients is [default: they need none]
     #[arg(long, value_name = "env:NAME|file:PATH", requires = "sentinel")]
     sentinel_password: Option<String>,
@@ -336,6 +340,7 @@ impl StartArgs {
             agent_check: self.agent_check,
             sentinel: self.sentinel.map(|listen| baton_drivers::sentinel::Settings {
                 listen,
+                announce: self.sentinel_announce,
                 password: self.sentinel_password,
                 tls: self.sentinel_cert.map(|cert| (cert.clone(), self.sentinel_key.unwrap_or(cert))),
                 aliases: self.sentinel_names.unwrap_or_default(),

@@ -4,7 +4,8 @@
 pub(super) enum Reply {
     Status(&'static str),
     Error(&'static str),
-    Nothing,
+    NoList,
+    NoText,
     Number(usize),
     Text(String),
     List(Vec<Reply>),
@@ -23,7 +24,9 @@ impl Reply {
         match self {
             Reply::Status(word) => format!("+{word}\r\n"),
             Reply::Error(why) => format!("-{why}\r\n"),
-            Reply::Nothing => if is_resp3 { "_\r\n" } else { "*-1\r\n" }.to_owned(),
+            Reply::NoList | Reply::NoText if is_resp3 => "_\r\n".to_owned(),
+            Reply::NoList => "*-1\r\n".to_owned(),
+            Reply::NoText => "$-1\r\n".to_owned(),
             Reply::Number(number) => format!(":{number}\r\n"),
             Reply::Text(words) => format!("${}\r\n{words}\r\n", words.len()),
             Reply::Push(items) if is_resp3 => format!(">{}\r\n{}", items.len(), join(items)),

@@ -1,32 +1,24 @@
 //! The commands that the clients of Sentinel send, and their answers. Pure.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
+use std::sync::Arc;
 
-use super::reply::Reply::{self, Error, List, Map, Nothing, Number, Push, Status};
+use super::events::{self, SWITCH};
+use super::fields::{VERSION, describe};
+use super::reply::Reply::{self, Error, List, Map, NoList, NoText, Number, Push, Status};
 use super::reply::text;
+use super::request::{self, Unreadable};
+use super::view::{State, View, sentinel_id};
 
-const CHANNEL: &str = "+switch-master";
 const MAX_CHANNEL_BYTES: usize = 64;
 const MAX_SUBSCRIPTIONS: usize = 64;
-/// Clients choose their commands by it.
-const VERSION: &str = "7.0.0";
-/// A client can demand further sentinels. The other coordinators stand for them.
-const OTHER_SENTINELS: usize = 2;
+const UNKNOWN: Reply =
+    Error("ERR unknown command; Baton only tells where the servers are, and `baton service` changes them");
+const INVALID: Reply = Error("ERR Protocol error: the request is malformed, or longer than 16 KiB");
 const WRONG_PASSWORD: Reply = Error("WRONGPASS the password of this sentinel is another one");
 const NO_LOGIN: Reply = Error("NOAUTH this sentinel needs a password");
 /// Some clients ask the next sentinel only after an error, and redis-py survives only this kind.
 const ASK_ANOTHER: Reply = Error("LOADING this agent knows no primary; ask another one");
-
-/// By the name of the service.
-pub(super) type Primaries = BTreeMap<String, Primary>;
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Primary {
-    /// The host and the port.
-    pub(super) address: [String; 2],
-    pub(super) is_up: bool,
-    pub(super) copies: Vec<[String; 2]>,
-}
 
 #[derive(Default)]
 pub(super) struct Session {
@@ -35,8 +27,8 @@ pub(super) struct Session {
     is_resp3: bool,
     /// Each says whether it is a pattern.
     subscriptions: BTreeSet<(bool, String)>,
-    /// The addresses that a subscriber knows.
-    published: BTreeMap<String, [String; 2]>,
+    /// What a subscriber knows.
+    published: Arc<View>,
     pub(super) has_quit: bool,
 }
 
@@ -64,9 +56,26 @@ impl Session {
         self.has_password
     }
 
-    pub(super) fn answer(&mut self, words: &[String], primaries: &Primaries) -> String {
+    /// Takes the first request from the input, if that is whole.
+    pub(super) fn answer_next(&mut self, input: &mut Vec<u8>, view: &Arc<View>) -> Option<String> {
+        match request::parse(input) {
+            Ok((words, length)) => {
+                input.drain(..length);
+                Some(self.answer(&words, view))
+            }
+            Err(Unreadable::Partial) => None,
+            Err(Unreadable::Invalid) => {
+                self.has_quit = true;
+                Some(INVALID.encode(self.is_resp3))
+            }
+        }
+    }
+
+    fn answer(&mut self, words: &[String], view: &Arc<View>) -> String {
+        let primaries = &view.primaries;
         let lower = Vec::from_iter(words.iter().map(|word| word.to_lowercase()));
         let reply = match Vec::from_iter(lower.iter().map(String::as_str))[..] {
+            [] => return String::new(),
             ["quit"] => {
                 self.has_quit = true;
                 Status("OK")
@@ -78,6 +87,8 @@ impl Session {
                     WRONG_PASSWORD
                 }
             }
+            // Lettuce stays with the first sentinel that takes its greeting.
+            ["hello" | "ping", ..] if view.knows_nothing() && !self.is_subscribed() => ASK_ANOTHER,
             ["hello", ref rest @ ..] => self.greet(
                 rest.first().copied(),
                 rest.iter().position(|word| *word == "auth").and_then(|at| words.get(at + 3)),
@@ -90,17 +101,23 @@ impl Session {
             ["ping" | "echo", _] => text(&words[1]),
             ["client", "setname" | "setinfo", ..] => Status("OK"),
             ["role"] => List(vec![text("sentinel"), List(primaries.keys().map(text).collect())]),
-            ["info", ..] => text(describe(primaries)),
-            ["sentinel", "masters" | "primaries"] if !primaries.values().any(|one| one.is_up) => ASK_ANOTHER,
-            ["sentinel", "masters" | "primaries"] => {
-                List(primaries.iter().map(|(name, primary)| primary.fields(name)).collect())
+            ["info", ..] => text(describe(view)),
+            ["sentinel", "masters" | "primaries"] if primaries.values().all(|one| one.state != State::Up) => {
+                ASK_ANOTHER
             }
-            ["sentinel", question, _] => ask(question, &words[2], primaries.get(&words[2])),
+            ["sentinel", "masters" | "primaries"] => {
+                List(primaries.iter().map(|(name, primary)| primary.describe(name)).collect())
+            }
+            ["sentinel", "myid"] => text(sentinel_id(&view.own)),
+            ["sentinel", question, _] => ask(question, &words[2], view),
             [command @ ("subscribe" | "psubscribe"), _, ..]
             | [command @ ("unsubscribe" | "punsubscribe"), ..] => {
-                return self.publish(primaries) + &self.subscribe(command, &words[1..]);
+                if !self.is_subscribed() {
+                    self.published = Arc::clone(view);
+                }
+                return self.subscribe(command, &words[1..]);
             }
-            _ => ask("", "", None),
+            _ => UNKNOWN,
         };
         reply.encode(self.is_resp3)
     }
@@ -131,8 +148,10 @@ impl Session {
             .iter()
             .filter(|(own, _)| *own == is_pattern && names.is_empty())
             .map(|(_, name)| name);
-        let mut names = Vec::from_iter(all.chain(names).cloned());
-        names.extend(names.is_empty().then(String::new));
+        let names = Vec::from_iter(all.chain(names).cloned());
+        if names.is_empty() {
+            return Push(vec![text(command), NoText, Number(self.subscriptions.len())]).encode(self.is_resp3);
+        }
         let replies = names.into_iter().map(|name| {
             if command.contains("un") {
                 self.subscriptions.remove(&(is_pattern, name.clone()));
@@ -144,115 +163,87 @@ impl Session {
         replies.collect()
     }
 
-    pub(super) fn has_news(&self, primaries: &Primaries) -> bool {
-        primaries.iter().any(|(name, primary)| self.published.get(name) != Some(&primary.address))
+    /// The beginning of a message in this channel, once for each subscription that takes it.
+    fn heads<'a>(&'a self, channel: &'a str) -> impl Iterator<Item = Vec<Reply>> + 'a {
+        let matches = |pattern: &str| {
+            glob::Pattern::new(&pattern.replace("[^", "[!")).is_ok_and(|pattern| pattern.matches(channel))
+        };
+        self.subscriptions.iter().filter_map(move |(is_pattern, wanted)| match is_pattern {
+            false if wanted == channel => Some(vec![text("message")]),
+            true if matches(wanted) => Some(vec![text("pmessage"), text(wanted)]),
+            _ => None,
+        })
     }
 
-    /// The messages about the primaries that have changed since the last call.
-    pub(super) fn publish(&mut self, primaries: &Primaries) -> String {
+    pub(super) fn would_hear_of_a_move(&self, view: &View) -> bool {
+        self.heads(SWITCH).next().is_some()
+            && events::between(&self.published, view).iter().any(|(channel, _)| channel == SWITCH)
+    }
+
+    /// The messages about all that has changed since the last call.
+    pub(super) fn publish(&mut self, view: &Arc<View>) -> String {
+        let known = std::mem::replace(&mut self.published, Arc::clone(view));
         let mut messages = String::new();
-        for (name, Primary { address: new, .. }) in primaries {
-            let Some(old) = self.published.insert(name.clone(), new.clone()).filter(|old| old != new) else {
-                continue;
-            };
-            let news = [text(CHANNEL), text(format!("{name} {} {}", old.join(" "), new.join(" ")))];
-            for (is_pattern, wanted) in &self.subscriptions {
-                let head = match is_pattern {
-                    false if wanted == CHANNEL => vec![text("message")],
-                    true if glob::Pattern::new(wanted).is_ok_and(|pattern| pattern.matches(CHANNEL)) => {
-                        vec![text("pmessage"), text(wanted)]
-                    }
-                    _ => continue,
-                };
-                messages += &Push([&head[..], &news].concat()).encode(self.is_resp3);
+        for (channel, message) in events::between(&known, view) {
+            for head in self.heads(&channel) {
+                messages +=
+                    &Push([head, vec![text(&channel), text(&message)]].concat()).encode(self.is_resp3);
             }
         }
         messages
     }
 }
 
-fn ask(question: &str, name: &str, primary: Option<&Primary>) -> Reply {
-    match (question, primary) {
-        ("get-master-addr-by-name" | "get-primary-addr-by-name", _) => primary
-            .filter(|one| one.is_up)
-            .map_or(Nothing, |one| List(one.address.iter().map(text).collect())),
-        ("master" | "primary", Some(primary)) => primary.fields(name),
-        ("replicas" | "slaves", Some(primary)) => {
-            List(primary.copies.iter().map(|copy| primary.fields_of_copy(copy)).collect())
-        }
-        // Clients keep the sentinels of their settings.
-        ("sentinels", Some(_)) => List(Vec::new()),
-        ("master" | "primary" | "replicas" | "slaves" | "sentinels", None) => {
+fn ask(question: &str, name: &str, view: &View) -> Reply {
+    match (question, view.primaries.get(name)) {
+        ("get-master-addr-by-name" | "get-primary-addr-by-name", primary) => primary
+            .filter(|one| one.state == State::Up)
+            .map_or(NoList, |one| List(one.address.iter().map(text).collect())),
+        // node-redis stays with the first sentinel that describes the primary, even as down.
+        ("master" | "primary", Some(primary)) if primary.state == State::SubjectivelyDown => ASK_ANOTHER,
+        ("master" | "primary", Some(primary)) => primary.describe(name),
+        ("replicas" | "slaves", Some(primary)) => primary.describe_replicas(),
+        ("sentinels", Some(primary)) => primary.describe_sentinels(),
+        ("ckquorum", Some(_)) if view.has_leader => Status("OK this agent has a leader"),
+        ("ckquorum", Some(_)) => Error("NOQUORUM this agent has no leader; see `baton cluster status`"),
+        ("master" | "primary" | "replicas" | "slaves" | "sentinels" | "ckquorum", None) => {
             Error("ERR No such master with that name")
         }
-        _ => Error(
-            "ERR unknown command; Baton only tells where the servers are, and `baton service` changes them",
-        ),
+        _ => UNKNOWN,
     }
-}
-
-fn describe(primaries: &Primaries) -> String {
-    let lines = primaries.iter().enumerate().map(|(index, (name, Primary { address, is_up, copies }))| {
-        let status = if *is_up { "ok" } else { "sdown" };
-        format!(
-            "master{index}:name={name},status={status},address={},slaves={},sentinels={}\r\n",
-            address.join(":"),
-            copies.len(),
-            OTHER_SENTINELS + 1
-        )
-    });
-    format!(
-        "# Server\r\nredis_version:{VERSION}\r\nredis_mode:sentinel\r\n\r\n# Sentinel\r\nsentinel_masters:{}\r\n{}",
-        primaries.len(),
-        String::from_iter(lines)
-    )
-}
-
-impl Primary {
-    fn fields(&self, name: &str) -> Reply {
-        let more = [
-            ("num-slaves", text(self.copies.len())),
-            ("num-other-sentinels", text(OTHER_SENTINELS)),
-            ("quorum", text(OTHER_SENTINELS)),
-        ];
-        server(name, &self.address, if self.is_up { "master" } else { "master,s_down" }, more)
-    }
-
-    fn fields_of_copy(&self, copy: &[String; 2]) -> Reply {
-        let [host, port] = &self.address;
-        server(
-            &copy.join(":"),
-            copy,
-            "slave",
-            [("master-host", text(host)), ("master-port", text(port)), ("master-link-status", text("ok"))],
-        )
-    }
-}
-
-fn server(name: &str, [host, port]: &[String; 2], flags: &str, more: [(&'static str, Reply); 3]) -> Reply {
-    let role = flags.split(',').next().unwrap_or_default();
-    let fields = [
-        ("name", name),
-        ("ip", host),
-        ("port", port),
-        ("runid", ""),
-        ("flags", flags),
-        ("role-reported", role),
-    ];
-    Map(fields.map(|(name, value)| (name, text(value))).into_iter().chain(more).collect())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn cache(host: &str, is_up: bool) -> Primaries {
-        [("cache".into(), Primary { address: [host.into(), "6379".into()], is_up, copies: Vec::new() })]
-            .into()
+    fn cache(host: &str, is_up: bool) -> Arc<View> {
+        Arc::new(View::of(host, if is_up { State::Up } else { State::SubjectivelyDown }, &[], &[]))
     }
 
-    fn say(session: &mut Session, line: &str, primaries: &Primaries) -> String {
-        session.answer(&Vec::from_iter(line.split(' ').map(str::to_owned)), primaries)
+    fn say(session: &mut Session, line: &str, view: &Arc<View>) -> String {
+        session.answer_next(&mut format!("{line}\r\n").into_bytes(), view).unwrap()
+    }
+
+    #[test]
+    fn only_an_agent_without_a_leader_sends_clients_on() {
+        let between_primaries = Arc::new(View::of("east", State::ObjectivelyDown, &[], &[]));
+        for question in ["HELLO 3", "PING", "SENTINEL master cache"] {
+            let answer = |view: &Arc<View>| say(&mut Session::new(None), question, view);
+            assert!(answer(&cache("east", false)).starts_with("-LOADING"), "{question}");
+            assert!(!answer(&between_primaries).starts_with('-'), "{question}");
+        }
+    }
+
+    #[test]
+    fn a_pattern_that_omits_the_switch_learns_of_a_move_at_once() {
+        let (session, west) =
+            (&mut Session::new(None), Arc::new(View::of("west", State::Up, &[("east", false)], &[])));
+        say(session, "PSUBSCRIBE switch-master [-+]sdown", &cache("east", true));
+        assert!(!session.would_hear_of_a_move(&west));
+        assert!(
+            session.publish(&west).starts_with("*4\r\n$8\r\npmessage\r\n$9\r\n[-+]sdown\r\n$6\r\n+sdown\r\n")
+        );
     }
 
     #[test]
@@ -286,6 +277,7 @@ mod tests {
     fn a_subscriber_hears_of_each_move_once() {
         let session = &mut Session::new(None);
         say(session, "SUBSCRIBE +switch-master", &cache("east", true));
+        assert!(session.would_hear_of_a_move(&cache("west", true)));
         assert!(session.publish(&cache("west", true)).ends_with("cache east 6379 west 6379\r\n"));
         assert_eq!(session.publish(&cache("west", false)), "");
     }

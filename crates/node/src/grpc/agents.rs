@@ -90,7 +90,7 @@ impl AgentsService {
             cluster: cluster.unwrap_or_default(),
             ..api::Welcome::default()
         };
-        let serves_routes = hello.serves_routes;
+        let (serves_routes, is_sentinel) = (hello.serves_routes, hello.sentinel.is_some());
         // On a task of its own, so that opening is not interrupted half way if the agent disconnects.
         let opening = tokio::spawn(async move {
             let opened = Session::open(leader_term, outgoing, caller, hello, welcome, &mut incoming).await;
@@ -98,11 +98,12 @@ impl AgentsService {
         });
         let session = async move {
             if let Ok(Some((session, first, incoming))) = opening.await {
-                let routes = session.send_routes();
+                let (routes, sentinels) = (session.send_routes(), session.send_sentinels());
                 tokio::select! {
                     biased;
                     () = session.run(first, incoming) => {}
                     never = routes, if serves_routes => match never {},
+                    never = sentinels, if is_sentinel => match never {},
                 }
             }
         };

@@ -70,6 +70,7 @@ pub(super) async fn follow(term: &LeaderTerm) {
         if routes != *term.routes.borrow() {
             term.routes.send_replace(routes);
         }
+        term.refresh_sentinels();
         sleep(pace.rest(REST_FACTOR, REFRESH_INTERVAL, MAX_REFRESH_INTERVAL)).await;
     }
 }

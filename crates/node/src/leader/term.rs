@@ -24,6 +24,7 @@ use crate::leader::readiness::Checker;
 use crate::leader::remains::Remains;
 use crate::leader::room::Room;
 use crate::leader::routes::Routes;
+use crate::leader::sentinels::Sentinels;
 use crate::leader::sessions::Sessions;
 use crate::locks::lock;
 use crate::raft::Cluster;
@@ -55,6 +56,7 @@ pub(crate) struct LeaderTerm {
     pub(super) measurements: Measurements,
     pub(crate) room: Room,
     pub(crate) routes: watch::Sender<Routes>,
+    pub(crate) sentinels: watch::Sender<Sentinels>,
     pub(super) keepers: Keepers,
     pub(super) outdated: Outdated,
     pub(crate) canaries: Canaries,
@@ -96,6 +98,7 @@ impl LeaderTerm {
             measurements: Measurements::default(),
             room: Room::default(),
             routes: watch::Sender::new(cluster.read(Routes::of)),
+            sentinels: watch::Sender::default(),
             keepers: Keepers::default(),
             outdated: Outdated::default(),
             canaries: Canaries::default(),

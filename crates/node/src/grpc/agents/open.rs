@@ -36,6 +36,7 @@ impl Session {
         let (release, starts, answers_queries) = (hello.release.clone(), hello.starts, hello.answers_queries);
         let (limits, is_leaving, sends_canaries) =
             (Limits::of(&release), hello.leaving, hello.sends_canaries);
+        let (sentinel, other_sentinels) = (hello.sentinel.clone(), hello.other_sentinels.clone());
         let own = cluster.identity().cluster();
         let reports_answers = hello.reports_answers;
         if let Some(reason) = cluster.read(|state| {
@@ -105,6 +106,7 @@ impl Session {
         term.answers.connect(&instance.agent, reports_answers, term.clock.now().time_ms);
         term.questions.connect(&instance.agent, &outgoing, answers_queries);
         term.canaries.connect(&instance.agent, &outgoing, sends_canaries);
+        term.hear_sentinel(&instance.agent, sentinel, other_sentinels);
         tracing::info!(agent = %instance.agent, "session opened");
         let (dispatcher, leaving) = (Dispatcher::new(version), false);
         let mut session =

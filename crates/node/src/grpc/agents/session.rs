@@ -94,6 +94,20 @@ impl Session {
         }
     }
 
+    /// Sends the agent the other sentinels, now and after each change.
+    pub(super) fn send_sentinels(&self) -> impl Future<Output = Infallible> + use<> {
+        let (mut sentinels, outgoing) = (self.term.sentinels.subscribe(), self.outgoing.clone());
+        let agent = self.instance.agent.clone();
+        async move {
+            sentinels.mark_changed();
+            while sentinels.changed().await.is_ok() {
+                let others = sentinels.borrow_and_update().encode(&agent);
+                let _ = send(&outgoing, to_agent::Message::Sentinels(others)).await;
+            }
+            std::future::pending().await
+        }
+    }
+
     /// Sends the agent the effects that it has not received in this session.
     async fn send_effects(&mut self) -> Result<(), SessionClosed> {
         let was_busy = self.dispatcher.is_busy();
