@@ -39,6 +39,9 @@ pub(crate) struct Route {
     /// The values of a side of Redis. They have a file of their own, so that a released agent can read the routes.
     #[serde(skip)]
     pub(crate) redis: BTreeMap<String, String>,
+    /// The leader knows that this side of Redis takes no writes.
+    #[serde(skip)]
+    pub(crate) is_down: bool,
 }
 
 impl Record for Routes {

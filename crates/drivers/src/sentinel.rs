@@ -1,4 +1,11 @@
 //! Tells the clients of Redis Sentinel where the primary is. It changes nothing, and its answers never fence.
+//!
+//! | question | file |
+//! |---|---|
+//! | What does the agent know, and what do its clients see of that? | `directory`, `view` |
+//! | Which events does a change have? | `events` |
+//! | Which answer does a request get? | `session`, `fields` |
+//! | What do the bytes look like? | `request`, `reply` |
 
 mod directory;
 mod events;
@@ -149,7 +156,7 @@ async fn follow(
 async fn find_primary(sides: &[Side], has_leader: bool, read: ReadSecret) -> Option<&Side> {
     let last = sides.iter().find(|side| side.is_primary)?;
     if has_leader {
-        return Some(last);
+        return (!last.is_down).then_some(last);
     }
     let password = last.values.get("client-password").and_then(|place| read(place).ok()).unwrap_or_default();
     let mut candidates = vec![last];

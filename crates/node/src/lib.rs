@@ -16,6 +16,7 @@
 //! | When does a lease expire? What is an agent sent? When is a region silent? | [`baton_engine::leader`] |
 //! | May this agent join? | `grpc/agents/admission`, `leader/sessions` |
 //! | Who evaluates conditions and forecasts runs? | `leader/conditions`, `forecasts`, `objectives` |
+//! | What do agents tell balancers and the clients of Sentinel? | `leader/routes`, `leader/sentinels` |
 //! | When is a regular check on agents due? | `leader/schedule` |
 //! | How is a plan checked for readiness, and at what cost? | `leader/readiness` |
 //! | How is the lag of a dataset's copy measured? | `leader/copies` |

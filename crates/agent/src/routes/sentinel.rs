@@ -62,6 +62,7 @@ fn directory(routes: &Routes) -> Directory {
         directory.services.entry(service.to_owned()).or_default().push(Side {
             values: route.redis.clone(),
             is_primary: route.is_used == Some(true),
+            is_down: route.is_down,
             is_readable: route.lag_s.is_some_and(|lag_s| lag_s < MAX_REPLICA_LAG_S),
         });
     }

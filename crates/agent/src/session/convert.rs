@@ -155,8 +155,8 @@ pub(crate) fn from_wire(message: ToAgent) -> Result<FromLeader, String> {
         Down::ReadOutput(question) => return Ok(FromLeader::ReadOutput(question)),
         Down::LogRequest(request) => return Ok(FromLeader::LogRequest(request)),
         Down::Routes(wire::Routes { is_complete, sides, wants_answers }) => {
-            let convert = |(side, wire::Route { is_used, is_moving, lag_s, redis })| {
-                (side, Route { is_used, is_moving, lag_s, redis })
+            let convert = |(side, wire::Route { is_used, is_moving, lag_s, redis, is_down })| {
+                (side, Route { is_used, is_moving, lag_s, redis, is_down })
             };
             return Ok(FromLeader::Routes {
                 news: Routes {

@@ -22,6 +22,8 @@ pub struct Side {
     pub values: BTreeMap<String, String>,
     /// Clients shall write to it.
     pub is_primary: bool,
+    /// The leader knows that it takes no writes.
+    pub is_down: bool,
     /// It is a copy at which clients can read.
     pub is_readable: bool,
 }

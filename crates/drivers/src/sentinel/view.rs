@@ -32,7 +32,7 @@ pub(super) enum State {
     Up,
     /// This agent has no leader and finds no primary. Another agent may know one.
     SubjectivelyDown,
-    /// The leader says that there is no primary.
+    /// The leader says that there is no primary, or that it is down.
     ObjectivelyDown,
 }
 
@@ -133,7 +133,7 @@ mod tests {
 
     fn side(host: &str, is_readable: bool) -> Side {
         let values = [("host".into(), host.into()), ("port".into(), "6379".into())].into();
-        Side { values, is_primary: false, is_readable }
+        Side { values, is_primary: false, is_down: false, is_readable }
     }
 
     fn peer(host: &str, aliases: &[(&str, &str)]) -> Peer {

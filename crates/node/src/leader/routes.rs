@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use baton_api as api;
+use baton_engine::managed::{Health, Role};
 use baton_engine::{Route, State};
 use baton_plan::managed::Capability;
 use tokio::time::sleep;
@@ -34,15 +35,16 @@ impl Routes {
                 let lag_s = managed
                     .as_ref()
                     .and_then(|service| u32::try_from(service.read_lag_ms(region)? / 1000).ok());
-                let side = managed
-                    .as_ref()
-                    .filter(|service| service.file.can(Capability::Sentinel))
-                    .and_then(|service| service.file.side(region));
+                let of_redis = managed.as_ref().filter(|service| service.file.can(Capability::Sentinel));
+                let is_down = of_redis.is_some_and(|service| {
+                    service.record.health == Health::Down && service.role(region) != Some(Role::Primary)
+                });
+                let side = of_redis.and_then(|service| service.file.side(region));
                 let redis = side
                     .into_iter()
                     .flat_map(|side| OF_CLIENTS.map(|name| (name.to_owned(), side.value(name).to_owned())))
                     .collect();
-                (format!("{name}/{region}"), api::Route { is_used, is_moving, lag_s, redis })
+                (format!("{name}/{region}"), api::Route { is_used, is_moving, lag_s, redis, is_down })
             })
         });
         Routes(Arc::new(sides.collect()))
