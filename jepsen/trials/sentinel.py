@@ -2,6 +2,7 @@
 
 import json
 import sys
+from collections.abc import Mapping, Sequence
 
 from lab import redis
 from lab.certificates import AUTHORITY, issue
@@ -9,6 +10,7 @@ from lab.cluster import Cluster
 from lab.redis import Redis
 from lab.system import run, wait_for
 from lab.world import ADDRESS, REGIONS, ROOT, World, inside, write_file
+from trials.sentinel_comparison import compare
 from trials.trial import Group, Suite
 
 IOREDIS = "/opt/ioredis/node_modules/ioredis"
@@ -32,6 +34,29 @@ const sentinels = hosts.map(host => ({host, port: 26379}));
 const primary = new Redis({sentinels, name: "My_Master", failoverDetector: true, connectTimeout: 1000, sentinelCommandTimeout: 1000, socketTimeout: 2000, ...login});
 setInterval(() => primary.incr("node").catch(error => console.log(error.message)), 100);
 """
+NODE_REDIS = "/opt/node-redis/node_modules"
+NODE_REDIS_CLIENT = """
+const [library, key, hosts] = process.argv.slice(1);
+const primary = require(library).createSentinel({name: "cache", sentinelRootNodes: hosts.split(",").map(host => ({host, port: 26379}))});
+primary.on("error", error => console.log(String(error)));
+primary.connect().then(() => setInterval(() => primary.incr(key).catch(error => console.log(String(error))), 200));
+"""
+RUBY = """
+key, hosts = ARGV
+primary = Redis.new(url: "redis://cache", role: :master, timeout: 1, sentinels: hosts.split(",").map { |host| {host: host, port: 26379} })
+loop do
+  sleep 0.2
+  primary.incr(key)
+rescue Redis::BaseError => error
+  warn error.inspect
+end
+"""
+# Each gets the key that it counts up, and the hosts of the sentinels.
+LIBRARIES = {
+    "node-redis-5": ["node", "-e", NODE_REDIS_CLIENT, f"{NODE_REDIS}/redis-5"],
+    "node-redis-6": ["node", "-e", NODE_REDIS_CLIENT, f"{NODE_REDIS}/redis"],
+    "redis-rb": ["ruby", "-rredis", "-e", RUBY],
+}
 
 group = Group("sentinel", [*redis.NEEDS, "node", f"{IOREDIS}/package.json"], lambda world: world)
 
@@ -83,5 +108,48 @@ def follow(world: World, password: str) -> None:
     wait_for("an answer without a leader", lambda: named_by("north") == [west.host])
 
 
+def outlast(world: World, libraries: Mapping[str, Sequence[str]]) -> None:
+    """The clients have north as their first sentinel. That agent restarts, and in the end it knows no primary."""
+
+    def await_clients(primary: Redis) -> None:
+        wait_for(f"a primary in {primary.region}", lambda: primary.ask("DEL", *libraries))
+        for name in libraries:
+            wait_for(f"{name} in {primary.region}", lambda: primary.ask("EXISTS", name) == "1")
+
+    def move(target: Redis) -> None:
+        cluster.baton("service", "move", "cache", "--to", target.region, "--wait")
+        await_clients(target)
+
+    cluster, east, west = Cluster(world, "regional", agent_flags=dict.fromkeys(REGIONS, "--sentinel 0.0.0.0:26379")), Redis("east"), Redis("west")
+    for server, primary in ((west, None), (east, west)):
+        server.begin(primary)
+        cluster.start_keeper(server.region, "")
+    cluster.apply("Service", "cache", **east.service([east, west]))
+    cluster.retry("status", "--strict")
+    for name, command in libraries.items():
+        world.spawn(name, "outside", *command, name, ",".join(ADDRESS[region] for region in reversed(REGIONS)))
+    await_clients(west)
+    world.kill("agent", "north")
+    await_clients(west)
+    world.spawn("agent", "north")
+    cluster.retry("status", "--strict")
+    move(east)
+    cluster.retry("status", "--strict")
+    world.power_off("east")
+    await_clients(west)
+    world.power_on("east")
+    for role in ("coordinator", "keeper", "agent"):
+        world.spawn(role, "east")
+    cluster.retry("status", "--strict")
+    cluster.lead_from("west")
+    for other in REGIONS[:2]:
+        world.drop("north", other)
+        world.drop(other, "north")
+    wait_for("an agent that sends clients on", lambda: "LOADING" in run(*inside("north"), redis.BIN / f"{redis.BRAND}-cli", "-p", 26379, "PING"))
+    move(east)
+
+
+group.add("comparison", compare)
+group.add("libraries", lambda world: outlast(world, LIBRARIES), needs=("ruby", f"{NODE_REDIS}/redis/package.json", f"{NODE_REDIS}/redis-5/package.json"))
 group.add("plain", lambda world: follow(world, ""))
 group.add("secured", lambda world: follow(world, "sesame"), suite=Suite.CI)
