@@ -9,7 +9,7 @@ from functools import partial
 from lab import redis
 from lab.redis import DURABLE, Redis, SecuredRedis
 from lab.system import attempt, run, wait_for
-from lab.world import ROOT, frozen, mount_disk, write_file
+from lab.world import ROOT, frozen, inside, mount_disk, write_file
 from trials.settings import require_classed
 from trials.store import PAGES, Store, empty
 from trials.trial import Group, Suite
@@ -41,6 +41,19 @@ def restarts_without_its_data(store: Store[Redis]) -> None:
     store.await_whole()
     store.move()
     assert not PAGES.exists(), PAGES.read_text()
+
+
+@group.trial(with_redis(f"{DURABLE}\nrepl-timeout 3600"))
+def dead_handshake(store: Store[Redis]) -> None:
+    """One connection of the copy gets no answer, and neither the server nor the kernel would give it up."""
+    store.manage()
+    run(*inside("west"), "sh", "-c", "echo 100 > /proc/sys/net/ipv4/tcp_syn_retries")
+    store.world.stall("east", store.east.port, {"west"})
+    store.west.ask("CLIENT", "KILL", "TYPE", "master")
+    port = wait_for("a new connection", lambda: re.findall(r":(\d+) .*-server", run(*inside("west"), "ss", "-Hntp", "state", "syn-sent")))[0]
+    store.world.block("west", int(port))
+    store.world.unstall()
+    store.await_whole()
 
 
 @group.trial(with_redis("save ''"))

@@ -21,7 +21,9 @@ use crate::progress::Progress;
 use crate::runtime::wait_until;
 
 const MAX_FULL_COPIES: u64 = 3;
-const CONNECT_PATIENCE: Duration = Duration::from_secs(10);
+/// A link that shows nothing for this long is begun anew. The server would wait for its `repl-timeout`.
+const RESTART_PATIENCE: Duration = Duration::from_secs(5);
+const CONNECT_PATIENCE: Duration = Duration::from_secs(15);
 
 pub(super) fn follow(side: &Side) -> Result<()> {
     let (values, address) = (&side.values, side.values.primary()?);
@@ -41,8 +43,15 @@ pub(super) fn follow(side: &Side) -> Result<()> {
     if !values.get("tls").is_empty() {
         session.run(&["CONFIG", "SET", "tls-replication", "yes"])?;
     }
-    session.run(&["REPLICAOF", &address.host, &address.port.to_string()])?;
+    link(side, session)?;
     await_link(side, primary)
+}
+
+/// It changes nothing in a server that has this primary already.
+fn link(side: &Side, session: &mut Session) -> Result<()> {
+    let address = side.values.primary()?;
+    session.run(&["REPLICAOF", &address.host, &address.port.to_string()])?;
+    Ok(())
 }
 
 fn decide(
@@ -119,11 +128,15 @@ impl Stage {
             })
         };
         let is_sending = numbered(primary, "slave").any(|copy| part(copy, "state") != Some("online"));
+        // The primary sends a line each second, also while it prepares the copy.
+        let is_silent = own
+            .number("master_sync_last_io_seconds_ago")
+            .is_ok_and(|seconds| seconds >= RESTART_PATIENCE.as_secs());
         if own.get("loading") == "1" || own.get("async_loading") == "1" {
             stage("loading the copy", own, "loading_loaded_bytes", "loading_total_bytes")
         } else if is_sending && primary.get("rdb_bgsave_in_progress") == "1" {
             stage("copying the primary", primary, "current_save_keys_processed", "current_save_keys_total")
-        } else if is_sending || own.get("master_sync_in_progress") == "1" {
+        } else if is_sending || own.get("master_sync_in_progress") == "1" && !is_silent {
             stage("receiving the copy", own, "master_sync_read_bytes", "master_sync_total_bytes")
         } else {
             None
@@ -134,6 +147,7 @@ impl Stage {
 fn await_link(side: &Side, primary: &mut Session) -> Result<()> {
     let (mut progress, mut active) = (Progress::begin("connecting to the primary", None), Instant::now());
     let copies_before = primary.info()?.number("sync_full")?;
+    let mut has_restarted = false;
     wait_until(|| {
         let source = primary.info()?;
         let own = match Session::local(side).and_then(|mut session| session.info()) {
@@ -155,6 +169,11 @@ fn await_link(side: &Side, primary: &mut Session) -> Result<()> {
         if let Some(Stage { text, done, total }) = Stage::of(&own, &source) {
             progress.report_of(done, total, text);
             active = Instant::now();
+        } else if !has_restarted && active.elapsed() >= RESTART_PATIENCE {
+            let session = &mut Session::local(side)?;
+            session.run(&FOLLOW_NOBODY)?;
+            link(side, session)?;
+            has_restarted = true;
         }
         ensure!(
             active.elapsed() < CONNECT_PATIENCE,
