@@ -71,7 +71,12 @@ pub(crate) async fn run(
             .hint("choose one with --port, or leave the name out"));
     }
     question.targets = found.iter().flat_map(databases::Database::targets).collect();
-    let survey = Survey { hosts: &hosts, answers: &ask(&client, &question).await?, question: &question };
+    let survey = Survey {
+        hosts: &hosts,
+        layout: &layout,
+        answers: &ask(&client, &question).await?,
+        question: &question,
+    };
     output::write(&survey.files(&found, name.as_deref()))?;
     let missing = Vec::from_iter(found.iter().flat_map(|database| survey.missing(database)));
     missing.iter().for_each(|text| stderr::print_line(format!("\n{text}")));

@@ -8,6 +8,8 @@ use baton_client::view::Host;
 use baton_drivers::discovery::{Answer, Question, Refusal, Server};
 use baton_plan::shell::quoted;
 
+use super::layout::Layout;
+
 /// The servers with one history, the primary first.
 pub(crate) struct Database<'a>(Vec<(&'a Host, &'a Server)>);
 
@@ -73,6 +75,7 @@ impl Database<'_> {
 /// The answers of all hosts to a question with targets.
 pub(crate) struct Survey<'a> {
     pub(crate) hosts: &'a [Host],
+    pub(crate) layout: &'a Layout,
     pub(crate) question: &'a Question,
     pub(crate) answers: &'a BTreeMap<String, Answer>,
 }
@@ -157,7 +160,10 @@ impl Survey<'_> {
     /// What a person must do before the file is applied.
     pub(crate) fn missing(&self, database: &Database<'_>) -> Vec<String> {
         let (driver, mut all) = (database.driver(), Vec::new());
-        let store = format!("baton host secret {}", self.question.secret_of(driver));
+        let prefix =
+            self.layout.prefix.as_ref().map(|path| format!(" --prefix {}", quoted(&path.to_string_lossy())));
+        let prefix = prefix.unwrap_or_default();
+        let store = format!("baton host secret {}{prefix}", self.question.secret_of(driver));
         let lacking = self
             .hosts
             .iter()
@@ -175,7 +181,7 @@ impl Survey<'_> {
             all.extend(server.advice.iter().map(|text| format!("{driver} on {name}: {text}")));
             for (client, refusal) in self.refusals(host, server) {
                 match refusal {
-                    Refusal::Unlisted => lines.push(quoted(&self.login_rule(database, client)).to_string()),
+                    Refusal::Unlisted => lines.push(quoted(&self.login_rule(database, server, client)).to_string()),
                     Refusal::Login(why) if self.has_password(client, database) => all.push(format!("{driver} on {name} refuses {}: {why}. Correct the login, or store its password again:\n  {store}", client.name)),
                     Refusal::Login(_) => {}
                     Refusal::Unreachable(why) => all.push(format!("{} does not reach {driver} on {name}: {why}. Let the server listen on that address, and open its port", client.name)),
@@ -194,14 +200,14 @@ impl Survey<'_> {
     }
 
     /// A line of `pg_hba.conf`. A host without a side only sends the canary.
-    fn login_rule(&self, database: &Database<'_>, client: &Host) -> String {
+    fn login_rule(&self, database: &Database<'_>, server: &Server, client: &Host) -> String {
         let databases =
             if database.0.iter().any(|(host, _)| *host == client) { "all,replication" } else { "postgres" };
         let address = client.address.as_deref().unwrap_or(&client.name);
         let mask = address.parse::<IpAddr>().map_or("", |ip| if ip.is_ipv4() { "/32" } else { "/128" });
         format!(
             "host {databases} {} {address}{mask} scram-sha-256",
-            self.question.user.as_deref().unwrap_or("postgres")
+            self.question.user.as_ref().or(server.values.get("user")).map_or("postgres", String::as_str)
         )
     }
 }

@@ -11,6 +11,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::timeout;
 
 use super::launcher::Launcher;
+use super::server::PidFile;
 use super::session::{NoLogin, Session};
 use super::side::{DEFAULTS, STANDBY_SIGNAL, Side, find_data, find_programs};
 use crate::call::{Address, Values};
@@ -58,12 +59,30 @@ pub(crate) fn describe(
     server.is_synchronous = server.is_primary && !awaited.is_empty();
     server.set("port", port, port == side.values.get("port"));
     server.set("owner", &owner, owner == side.values.get("owner"));
+    // initdb names the superuser after the account that runs it.
+    let admits = |user: &str| {
+        let login = Login { user: user.to_owned(), password: login.password.clone() };
+        let side = Side { values: values(&login), ..side.at(data.clone()) };
+        let socket = PidFile::read(&side).ok().flatten().and_then(|file| file.socket);
+        let by_tcp = port.parse().ok().map(|port| Address { host: "localhost".to_owned(), port });
+        socket.iter().chain(&by_tcp).any(|address| Session::open(&side, address).is_ok())
+    };
+    let default = side.values.get("user");
+    server.set(
+        "user",
+        &owner,
+        !login.user.is_empty() || owner == default || admits(default) || !admits(&owner),
+    );
     server.set("data", data, find_data(port).is_ok_and(|found| files::is_same(&found, data)));
     server.set("bin", bin, find_programs(data).is_ok_and(|found| files::is_same(&found, bin)));
     Ok(Some(server))
 }
 
 pub(crate) fn try_login(host: &str, server: &Server, login: &Login, is_side: bool) -> Option<Refusal> {
+    let login = &Login {
+        user: server.values.get("user").unwrap_or(&login.user).clone(),
+        password: login.password.clone(),
+    };
     let side = Side { values: values(login), data: PathBuf::new(), bin: PathBuf::new() };
     let address = Address { host: host.to_owned(), port: server.port };
     let is_unlisted = |replicates: bool| {
