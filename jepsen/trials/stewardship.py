@@ -58,6 +58,22 @@ group.add("files-through-a-rewind", lambda shop: keep_files(shop, "rewind"), REW
 group.add("files-through-a-copy", lambda shop: keep_files(shop, "copy", delete="first"))
 
 
+@group.trial()
+def directory_of_settings(shop: Shop) -> None:
+    """West is started with such a `PGDATA`, and its data directory has an old file."""
+    west, settings = shop.west.copy(shop.east.login()), make_folder(ROOT / "settings")
+    west.control("stop")
+    run(*AS_POSTGRES, "cp", *(west.data / name for name in ("postgresql.conf", "pg_hba.conf", "pg_ident.conf")), settings)
+    run(*AS_POSTGRES, "tee", "-a", settings / "postgresql.conf", text=f"data_directory = '{west.data}'\n")
+    shop.world.spawn("postgres", "west", *AS_POSTGRES, "env", f"PGDATA={settings}", BIN / "postgres")
+    wait_for("the standby", west.is_standby)
+    shop.manage()
+    west.kill()
+    shop.world.kill("postgres", "west")
+    shop.await_whole()
+    assert west.sql("SHOW config_file; SHOW hba_file").split() == [f"{settings}/postgresql.conf", f"{settings}/pg_hba.conf"]
+
+
 def give_back(shop: Shop, changes_roles: bool) -> None:
     """Only west has the password of its role, and only for east's address."""
     east, west = shop.east, shop.west

@@ -50,8 +50,12 @@ pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
     side.require_database()?;
     side.require_visible_server()?;
     ensure!(side.server()?.is_some(), "no server runs in {side}");
-    let (launcher, session) = (Launcher::find(side)?, Session::local(side)??);
+    let session = Session::local(side)??;
     let own = read_server(side, &session)?;
+    if let Err(error) = Launcher::record_directory(side, own.settings.get("config_file").as_ref()) {
+        eprintln!("warning: {error:#}");
+    }
+    let launcher = Launcher::find(side)?;
     let mut all = of_host(&launcher)?;
     all.extend(rival(side));
     all.extend(of_main_file(&launcher, own.settings.get("config_file")));
@@ -114,7 +118,7 @@ pub(super) fn rival(side: &Side) -> Option<Finding> {
     }
 }
 
-/// The server does not record a `PGDATA` or a working directory by which it has found its settings.
+/// The server does not record the working directory against which it has read a relative path.
 fn of_main_file(launcher: &Launcher<'_>, used: &str) -> Option<Finding> {
     let next = launcher.main_file();
     let text = format!(

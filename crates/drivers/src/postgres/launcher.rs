@@ -11,7 +11,7 @@ use super::config::{AutoConf, Config};
 use super::history::History;
 use super::replay::{NO_DELAY, ONLY_HISTORIES};
 use super::server::Phase;
-use super::side::{DEBIAN_CONFIGS, STANDBY_SIGNAL, Side};
+use super::side::{DEBIAN_CONFIGS, STANDBY_SIGNAL, Side, require_plain};
 use super::stored::Stored;
 use crate::host::unit::{self, Unit};
 use crate::host::{files, program};
@@ -76,6 +76,21 @@ impl<'a> Launcher<'a> {
             }
         }
         Ok(launcher)
+    }
+
+    /// The server does not record a `PGDATA` or a working directory by which it has found its settings. This adds them to its
+    /// options, which it replaces at its next start.
+    pub(super) fn record_directory(side: &Side, used_file: &Path) -> Result<()> {
+        let launcher = Launcher::without_systemd(side)?;
+        let is_missed = launcher.config_file().is_none() && !files::is_same(used_file, &launcher.main_file());
+        if let Some(directory) = used_file.parent().filter(|path| is_missed && require_plain(path).is_ok())
+            && Config::read(used_file).is_ok_and(|config| files::is_same(&config.data, &side.data))
+            && let Some(recorded) = files::read(&side.file(OPTIONS_FILE))?
+        {
+            let options = format!("{} \"-D\" \"{}\"\n", recorded.trim_end(), directory.display());
+            files::write(&side.file(OPTIONS_FILE), options.as_bytes())?;
+        }
+        Ok(())
     }
 
     fn config_file(&self) -> Option<&str> {
@@ -294,6 +309,7 @@ fn find_unit(descriptions: &str, data: &Path) -> Option<Unit> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::postgres::side::Scratch;
 
     #[test]
     fn a_server_keeps_its_own_options_only() {
@@ -303,6 +319,23 @@ mod tests {
         assert_eq!(parse_options(&text).0, Some("east".into()));
         assert_eq!(parse_options(&text).1, ["-k", "", "-c", "a=$(b) c"]);
         assert!(parse_options("/bin/postgres\n").1.is_empty());
+    }
+
+    #[test]
+    fn a_directory_of_settings_is_recorded_once_and_wins_over_an_old_file() {
+        let scratch = Scratch::with("data/postgresql.conf data/postmaster.opts etc/postgresql.conf");
+        let (side, used) = (&scratch.side, scratch.path("etc/postgresql.conf"));
+        std::fs::write(&used, format!("data_directory = '{side}'")).unwrap();
+        for options in ["/bin/postgres\n", "/bin/postgres \"-D\" \"etc\"\n"] {
+            std::fs::write(side.file(OPTIONS_FILE), options).unwrap();
+            assert_eq!(Launcher::without_systemd(side).unwrap().main_file(), side.file(MAIN_FILE));
+            let recorded = [(); 2].map(|()| {
+                Launcher::record_directory(side, &used).unwrap();
+                scratch.text("data/postmaster.opts")
+            });
+            assert_eq!(recorded[0], recorded[1]);
+            assert_eq!(Launcher::without_systemd(side).unwrap().main_file(), used);
+        }
     }
 
     #[test]
