@@ -74,6 +74,17 @@ def directory_of_settings(shop: Shop) -> None:
     assert west.sql("SHOW config_file; SHOW hba_file").split() == [f"{settings}/postgresql.conf", f"{settings}/pg_hba.conf"]
 
 
+@group.trial("wal_sender_timeout=1h\nwal_receiver_timeout=1h\n")
+def silent_stream(shop: Shop) -> None:
+    """The limits of the servers are longer than the trial."""
+    shop.manage()
+    shop.world.stall("east", shop.east.port, {"west"})
+    for server, view in ((shop.east, "pg_stat_replication WHERE state = 'streaming'"), (shop.west, "pg_stat_wal_receiver WHERE status = 'streaming'")):
+        wait_for(f"the end of the stream in {server.region}", lambda: server.sql(f"SELECT count(*) FROM {view}") == "0")
+    shop.world.unstall()
+    shop.await_whole()
+
+
 def give_back(shop: Shop, changes_roles: bool) -> None:
     """Only west has the password of its role, and only for east's address."""
     east, west = shop.east, shop.west

@@ -21,6 +21,15 @@ const HOST_BUNDLES: [&str; 4] = [
     "/etc/ssl/cert.pem",
 ];
 
+/// Both ends give a silent stream up after ten seconds. TCP would otherwise double its waits during a cut, and leave the link
+/// unused long after it. The primary's end counts too, because it holds the slot.
+const STREAM_TIMEOUTS: [(&str, &str); 4] = [
+    ("tcp_user_timeout", "10000"),
+    ("keepalives_idle", "5"),
+    ("keepalives_interval", "1"),
+    ("options", "-c tcp_user_timeout=10000 -c tcp_keepalives_idle=5 -c tcp_keepalives_interval=1"),
+];
+
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Conninfo(BTreeMap<String, String>);
 
@@ -70,6 +79,14 @@ impl Conninfo {
     pub(super) fn with(mut self, key: &str, value: &str) -> Conninfo {
         self.0.insert(key.to_owned(), value.to_owned());
         self.0.retain(|_, value| !value.is_empty());
+        self
+    }
+
+    /// For a standby. A key that the login has keeps its value.
+    pub(super) fn with_timeouts(mut self) -> Conninfo {
+        for (key, value) in STREAM_TIMEOUTS {
+            self.0.entry(key.to_owned()).or_insert_with(|| value.to_owned());
+        }
         self
     }
 
@@ -233,6 +250,15 @@ mod tests {
         for wrong in ["password='secret", "secret host=a", "postgres://a?secret"] {
             assert!(!Conninfo::parse(wrong).unwrap_err().to_string().contains("secret"));
         }
+    }
+
+    #[test]
+    fn a_stream_gets_only_the_timeouts_that_its_login_lacks() {
+        let login = Conninfo::parse("tcp_user_timeout=0 options=-cjit=off").unwrap().with_timeouts();
+        assert_eq!(
+            login.to_string(),
+            "keepalives_idle='5' keepalives_interval='1' options='-cjit=off' tcp_user_timeout='0'"
+        );
     }
 
     #[test]

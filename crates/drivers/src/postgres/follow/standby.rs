@@ -97,7 +97,7 @@ impl<'a> Standby<'a> {
         if syncs_slots(launcher, primary)? && login.get("dbname").is_none() {
             login = login.with("dbname", "postgres");
         }
-        changes.push((CONNINFO, login.to_string()));
+        changes.push((CONNINFO, login.with_timeouts().to_string()));
         changes.extend((!slot.is_empty()).then(|| (OWN_SLOT, slot.clone())));
         if let Some(flags) = pgbackrest_flags(side)
             && launcher.setting("restore_command")?.is_empty()
