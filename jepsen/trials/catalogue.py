@@ -6,6 +6,7 @@ from trials import (
     copies,
     distance,
     drills,
+    entry_points,
     failover,
     fallbacks,
     faults,
@@ -38,7 +39,7 @@ from trials import (
 )
 from trials.trial import Trial
 
-MODULES = [managed, postgres, rebuilds, stewardship, sides, redis, mysql, rescue, fallbacks, distance, upgrade, joined_upgrade, traffic, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, setup, takeover, routine, routing, sentinel, keepers, mysql_example, patroni, copies, losses, readiness, faults, predictions]
+MODULES = [managed, postgres, rebuilds, stewardship, sides, redis, mysql, rescue, fallbacks, distance, upgrade, joined_upgrade, traffic, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, setup, takeover, routine, routing, entry_points, sentinel, keepers, mysql_example, patroni, copies, losses, readiness, faults, predictions]
 TRIALS: dict[str, Trial] = {name: trial for module in MODULES for name, trial in module.group.trials.items()}
 
 

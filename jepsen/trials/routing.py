@@ -1,5 +1,6 @@
 """Follows `cluster/clients.md` with PgBouncer and HAProxy."""
 
+import os
 import signal
 import socket
 import subprocess
@@ -8,7 +9,7 @@ from contextlib import ExitStack, suppress
 from lab import pooler, postgres
 from lab.pooler import PgBench, PgBouncer
 from lab.postgres import managed_spec
-from lab.system import attempt, run, wait_for
+from lab.system import attempt, edit, find_pids, run, send, wait_for
 from lab.world import ROOT, World, frozen, inside, write_file
 from trials.managed import REWINDS, Shop
 from trials.trial import Group, Suite
@@ -37,6 +38,10 @@ class PooledShop(Shop):
 
 
 group = Group("routing", [*postgres.NEEDS, *pooler.NEEDS], PooledShop, PooledShop.check_rows)
+
+
+def frame(body: bytes) -> bytes:
+    return (len(body) + 4).to_bytes(4) + body
 
 
 def open_transaction(login: str) -> subprocess.Popen[str]:
@@ -134,10 +139,6 @@ def failovers(shop: PooledShop) -> None:
 @group.trial(suite=Suite.CI)
 def login_during_a_reset(shop: PooledShop) -> None:
     """Baton ends the connections to a primary that has crashed. One client sends its password meanwhile, and a slow one afterwards."""
-
-    def frame(body: bytes) -> bytes:
-        return (len(body) + 4).to_bytes(4) + body
-
     config, log, login = ROOT / "pooler-west.ini", ROOT / "pooler-west.log", f"{shop.second.login} password=secret"
     users = write_file("west-users", '"postgres" "secret"\n')
     config.write_text(f"{config.read_text()}auth_type = plain\nauth_file = {users}\nclient_login_timeout = 3600\n")
@@ -193,14 +194,66 @@ def majority_is_lost_in_a_promotion(shop: PooledShop) -> None:
 
 @group.trial(suite=Suite.CI)
 def notice_of_a_failed_promotion(shop: PooledShop) -> None:
-    """It was the agent's last order. The timer finds that the old primary serves, and leaves the pooler there."""
-    own = shop.pooler
-    values = {"SERVICE": "shop", "PORT": pooler.PORT, "SOCKET": own.folder, "FILE": own.file, "PRIMARY_HOST": shop.west.host, "PRIMARY_PORT": 5432}
+    """It was the agent's last order. The timer leads the pooler back to the old primary, and ends at the next order."""
+    own, servers = shop.pooler, f"{shop.east.host}:{shop.east.port},{shop.west.host}:{shop.west.port}"
+    values = {"SERVICE": "shop", "PORT": pooler.PORT, "SOCKET": own.folder, "FILE": own.file, "PRIMARY_HOST": shop.west.host, "PRIMARY_PORT": shop.west.port}
+    values |= {"SERVERS": servers, "CLIENT_USER": "postgres", "DATABASE": "postgres"}
     shop.world.kill("agent", "north")
-    run(*inside("north"), "env", "BATON_OUTPUT=/dev/null", *(f"BATON_PARAM_{key}={value}" for key, value in values.items()), "baton", "driver", "pgbouncer", "expect")
+    for verb in ("point", "expect"):
+        run(*inside("north"), "env", "BATON_OUTPUT=/dev/null", *(f"BATON_PARAM_{key}={value}" for key, value in values.items()), "baton", "driver", "pgbouncer", verb)
+        assert verb != "point" or shop.west.host in own.file.read_text()
+    wait_for("the way back", lambda: shop.east.host in own.file.read_text())
+    shop.bench.await_writes()
     assert own.timer()
+    shop.world.spawn("agent", "north")
     wait_for("the end of the timer", lambda: not own.timer())
-    assert shop.east.host in own.file.read_text() and not shop.bench.errors, shop.bench.errors
+
+
+@group.trial(suite=Suite.CI)
+def pooler_that_could_not_follow(shop: PooledShop) -> None:
+    """Its settings lose the include, and then get a further database. Later, a person disables the service's own."""
+    config = ROOT / "pooler-north.ini"
+    good, include = config.read_text(), f"%include {shop.pooler.file}"
+    for line, cause in ((f"shop = dbname=postgres host={shop.east.host}", "%include"), (f"* = host={shop.east.host}\n{include}", "its database *")):
+        config.write_text(edit(good, {include: line}))
+        refused = attempt(*shop.cluster.command, "service", "move", "shop", "--to", "west", "--wait")
+        assert refused.returncode and cause in refused.stdout + refused.stderr, refused
+        shop.cluster.await_problem("shop", cause)
+        config.write_text(good)
+        shop.await_whole()
+    shop.second.tell("DISABLE shop")
+    shop.cluster.await_problem("shop", "paused or disabled shop")
+    shop.second.tell("ENABLE shop")
+    shop.await_whole()
+    shop.move()
+    assert not shop.bench.errors, shop.bench.errors
+
+
+@group.trial()
+def socket_of_root(shop: PooledShop) -> None:
+    """As with a socket that systemd has opened."""
+    os.chown(shop.pooler.folder / f".s.PGSQL.{pooler.PORT}", 0, 0)
+    shop.move()
+    assert not shop.bench.errors, shop.bench.errors
+
+
+@group.trial()
+def frozen_verb(shop: PooledShop) -> None:
+    """It has disabled the databases for their reset, and waits for a slow login."""
+    config, users = ROOT / "pooler-west.ini", write_file("west-users", '"postgres" "secret"\n')
+    config.write_text(f"{config.read_text()}auth_type = plain\nauth_file = {users}\n")
+    shop.second.tell("RELOAD")
+    login = f"{shop.second.login} password=secret"
+    run("psql", "-X", login, "-c", "SELECT 1")
+    with socket.create_connection((shop.west.host, pooler.PORT)) as slow:
+        slow.sendall(frame(b"\0\3\0\0user\0postgres\0database\0shop\0\0"))
+        shop.primary.kill()
+        wait_for("the reset", lambda: "DISABLE 'shop'" in (ROOT / "pooler-west.log").read_text(), interval_s=0.01)
+        verbs = set(find_pids("--full", "driver pgbouncer point")) & set(shop.world.pids("west"))
+        send(verbs, signal.SIGSTOP)
+    wait_for("a write through that pooler", lambda: run("psql", "-X", login, "-c", "INSERT INTO writes VALUES ('after')"))
+    assert verbs and not verbs & set(shop.world.pids("west"))
+    shop.await_whole()
 
 
 @group.trial(needs=("haproxy", "socat"))

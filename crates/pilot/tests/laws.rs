@@ -225,7 +225,8 @@ impl World {
             ),
             "stop" | "follow" => {
                 let is_known = self.state.rules().records_entry_points() || self.ledger.is_strict;
-                let is_warned = matches!(self.story[..], [(_, Fault::DropInclude), (_, Fault::Move(_))]);
+                let is_warned = matches!(self.story[..], [(_, Fault::DropInclude), (_, Fault::Move(_))])
+                    && self.pooler.as_ref().is_some_and(|pooler| pooler.ignores_file);
                 self.require(!(serves && is_known && is_warned), Harm::StrandedClients);
                 self.require(
                     !serves
