@@ -165,7 +165,8 @@ fn stamp_at(time_ms: u64, now: Stamp) -> Stamp {
 
 /// The canary goes around the entry points. Other clients fail from the beginning of the outage until they arrive again.
 fn through_entry_points(receipt: Receipt, outage: &Outage, arrived: Stamp) -> Receipt {
-    let last = match receipt.last.time_ms > outage.found_ms + SAME_MOMENT_MS {
+    let had_succeeded = receipt.last.time_ms + SAME_MOMENT_MS > outage.found_ms;
+    let last = match had_succeeded && receipt.last.wall_ms > outage.began_wall_ms {
         true => receipt.last.earlier_by(receipt.last.wall_ms.abs_diff(outage.began_wall_ms)),
         false => receipt.last,
     };
