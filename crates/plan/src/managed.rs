@@ -328,6 +328,11 @@ impl Managed {
         self.locate.is_some()
     }
 
+    /// Whether it has a `route` for its clients. That of the driver `postgres` only moves further standbys.
+    pub fn routes_clients(&self) -> bool {
+        self.has_plan(Job::Route) && self.sides.iter().all(|side| side.value("standbys").is_empty())
+    }
+
     /// Whether a synchronous primary may stop waiting for a copy that is gone.
     pub fn may_commit_alone(&self) -> bool {
         self.sides.iter().all(|side| side.value("commit-alone") != "false")

@@ -20,7 +20,7 @@ impl ManagedService<'_> {
     /// Its entry points, each with what is known of it.
     pub fn entry_points(&self) -> Vec<(EntryPoint, Observation)> {
         let listed = self.file.poolers.iter().cloned().map(EntryPoint::Pooler);
-        let route = self.file.has_plan(Job::Route).then_some(EntryPoint::Route);
+        let route = self.file.routes_clients().then_some(EntryPoint::Route);
         let is_found = |one: &&EntryPoint| {
             matches!(one, EntryPoint::Balancer(_) | EntryPoint::Sentinel(_)) && self.can_observe(one)
         };
