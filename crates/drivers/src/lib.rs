@@ -18,7 +18,7 @@
 //! | How does an agent send the canary of a driver? | `canary` |
 //! | Which servers does `baton discover` find? | `discovery` |
 //! | How do clients find the primary? | `pgbouncer`, `sentinel` |
-//! | What does each driver do? | `postgres`, `redis`, `mysql`, `haproxy` |
+//! | What does each driver do? | `postgres`, `redis`, `mysql`, `haproxy`, `systemd`, `kubernetes` |
 
 mod call;
 pub mod canary;
@@ -30,6 +30,7 @@ mod fields;
 mod findings;
 pub mod haproxy;
 mod host;
+mod kubernetes;
 mod late;
 mod lineage;
 mod mysql;
@@ -42,6 +43,7 @@ mod relays;
 mod rescue;
 mod runtime;
 pub mod sentinel;
+mod systemd;
 
 use std::process::ExitCode;
 
@@ -53,6 +55,8 @@ pub fn run(driver: &str, verb: &str) -> ExitCode {
         "host" if verb == "discover" => call::perform(|values| discovery::perform(&values)),
         "pgbouncer" => call::perform(|values| Ok(pgbouncer::perform(verb, &values))),
         "postgres" => call::perform(|values| postgres::perform(verb, values)),
+        "systemd" => call::perform(|values| systemd::perform(verb, &values)),
+        "kubernetes" => call::perform(|values| kubernetes::perform(verb, &values)),
         _ if verb == "canary" => call::perform(|values| canary::perform(driver, values)),
         "redis" => call::perform(|values| redis::perform(verb, values)),
         "mysql" => call::perform(|values| mysql::perform(verb, values)),

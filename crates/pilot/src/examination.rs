@@ -50,13 +50,18 @@ fn examinable<'a>(facts: &Facts<'a>) -> impl Iterator<Item = &'a str> {
     facts.regions().filter(move |region| is_calm && can_examine(facts, region))
 }
 
+/// The spare of a service without data is examined while it is stopped, too.
+fn is_examined(facts: &Facts<'_>, region: &str) -> bool {
+    facts.is_running(region) || !facts.has_data() && facts.service.role(region).is_some()
+}
+
 fn can_examine(facts: &Facts<'_>, region: &str) -> bool {
     let service = &facts.service;
     // Only its keeper can say which ports are protected.
     let misses_keeper = service
         .lease_of(region)
         .is_some_and(|(lease, side)| lease.keeper(side).is_none() && !lease.is_vacant(side));
-    facts.is_running(region)
+    is_examined(facts, region)
         && service.takes_clients(region)
         && !service.is_released(region)
         && !misses_keeper
@@ -85,7 +90,7 @@ fn is_due(facts: &Facts<'_>, region: &str) -> bool {
 /// The findings that make a service `degraded`, and an `examine` that keeps failing.
 pub(crate) fn concerns(facts: &Facts<'_>) -> Vec<Concern> {
     let (name, mut all) = (facts.service.name, Vec::new());
-    for region in facts.regions().filter(|region| facts.is_running(region)) {
+    for region in facts.regions().filter(|region| is_examined(facts, region)) {
         let found = facts.service.findings(region).filter_map(|finding| match finding.kind {
             kind if !kind.degrades() => None,
             FindingKind::Unfit => {

@@ -325,7 +325,7 @@ impl Managed {
 
     /// Whether it has anything that came with release 0.8, and that an older cluster could not store.
     pub fn has_keys_of_0_8(&self) -> bool {
-        self.locate.is_some()
+        self.locate.is_some() || !self.has_data() && self.examine.is_some()
     }
 
     /// Whether it has a `route` for its clients. That of the driver `postgres` only moves further standbys.

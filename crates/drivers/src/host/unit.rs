@@ -7,6 +7,7 @@ use anyhow::{Context, Result};
 
 use super::owner::{as_agent, is_agent_root};
 use super::program::{command, read};
+use crate::fields::Fields;
 
 pub(crate) struct Unit(pub(crate) String);
 
@@ -50,6 +51,13 @@ impl Unit {
         ask(&["show", "--value", "-p", name, &self.0])
     }
 
+    /// The properties with these names, which have commas between them.
+    pub(crate) fn properties(&self, names: &str) -> Result<Fields> {
+        let text = ask(&["show", "-p", names, &self.0])?;
+        let pairs = text.lines().filter_map(|line| line.split_once('='));
+        Ok(Fields(pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()))
+    }
+
     /// Users' rules for sudo have exactly these words.
     const START: &[&str] = &["start"];
     const STOP: &[&str] = &["stop", "--no-block"];
@@ -83,6 +91,14 @@ impl Unit {
     fn begin_start(&self) -> Result<Child> {
         as_agent(|| self.command("-n", Unit::START).spawn())
             .with_context(|| format!("cannot start {}", self.0))
+    }
+
+    /// Waits until systemd has started it. Earlier crashes may have used up its starts.
+    pub(crate) fn start(&self) -> Result<()> {
+        if is_agent_root() {
+            let _ = ask(&["reset-failed", &self.0]);
+        }
+        as_agent(|| read(&mut self.command("-n", Unit::START))).map(drop)
     }
 
     pub(crate) fn begin_stop(&self) -> Result<()> {

@@ -234,6 +234,7 @@ impl SideQuestion {
 
     /// The canary goes only to the primary, so nothing else shows whether clients could use a copy.
     async fn try_login(&self, term: &LeaderTerm) -> Option<Finding> {
+        self.read(term, |service| service.file.has_data().then_some(()))?;
         let (sender, query) =
             term.cluster.read(|state| login_query(term, state, &self.service, &self.region))?;
         let answer = term.questions.query(Lane::Measurement, &sender, &query).await.ok()?;

@@ -29,13 +29,13 @@ pub(crate) static SERVICE_SPEC: Object = Object {
         ),
         key(
             "uses",
-            Word(&["postgres", "redis", "mysql", "haproxy"]),
+            Word(&["postgres", "redis", "mysql", "haproxy", "systemd", "kubernetes"]),
             "With `sides`: the driver that operates the servers.",
         ),
         key(
             "commands",
             Shape::Object(&COMMANDS),
-            "With `sides`: your own commands that operate the servers. Beside `uses`, only `route`.",
+            "With `sides`: your own commands that operate the servers. Beside `uses`, only those that the driver lacks, such as `route`.",
         ),
         key(
             "with",

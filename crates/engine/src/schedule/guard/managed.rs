@@ -120,10 +120,15 @@ impl Judge<'_> {
             .any(|task| task.job == Job::Move && task.side == *side && task.from != *side);
         require(*job == Job::Move || !is_goal, || refuse(format!("a move to {side} replaces it")))?;
         match (job, verb) {
-            (Job::Move, Verb::Start) => match self.role(side)? {
-                Role::Stopped => self.start(),
-                role => skip(format!("{side} is {}", role.word())),
-            },
+            (Job::Move, Verb::Start) => {
+                if !service.file.has_data() {
+                    self.require_no_objection()?;
+                }
+                match self.role(side)? {
+                    Role::Stopped => self.start(),
+                    role => skip(format!("{side} is {}", role.word())),
+                }
+            }
             (_, Verb::Start) => match service.role(side) {
                 None | Some(Role::Stopped) => self.start(),
                 Some(role) => skip(format!("{side} is {}", role.word())),

@@ -9,11 +9,13 @@ use crate::managed::{self, Capability, ManagedSide};
 use crate::nearest::is_same;
 use crate::plan::Param;
 
-const DRIVERS: [(&str, &str); 4] = [
+const DRIVERS: [(&str, &str); 6] = [
     ("postgres", include_str!("../../../../drivers/postgres.yaml")),
     ("redis", include_str!("../../../../drivers/redis.yaml")),
     ("mysql", include_str!("../../../../drivers/mysql.yaml")),
     ("haproxy", include_str!("../../../../drivers/haproxy.yaml")),
+    ("systemd", include_str!("../../../../drivers/systemd.yaml")),
+    ("kubernetes", include_str!("../../../../drivers/kubernetes.yaml")),
 ];
 
 /// The values with the canary's login. If both are empty, they take those of the driver's own login.

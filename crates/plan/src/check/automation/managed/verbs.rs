@@ -84,19 +84,9 @@ impl Verbs {
         let has = |name: &str| verbs.contains_key(name) || own.as_ref().is_some_and(|own| own.has(name));
         let is_synchronous = sides.iter().any(ManagedSide::is_synchronous);
         let has_data = is_synchronous
-            || [
-                "promote",
-                "follow",
-                "examine",
-                "export",
-                "guard",
-                "release",
-                "prepare",
-                "rehearse",
-                "synchronize",
-            ]
-            .into_iter()
-            .any(has);
+            || ["promote", "follow", "export", "guard", "release", "prepare", "rehearse", "synchronize"]
+                .into_iter()
+                .any(has);
         let is_active_active = has("drain") || has("admit");
         let needed = match is_active_active {
             true => Vec::from(OF_ACTIVE_ACTIVE.map(|name| (name, true))),
