@@ -14,5 +14,6 @@ mod postgres;
 mod result;
 
 pub use act::act;
+pub use dns::dns_verb;
 pub(crate) use fault::add_fault_limits;
 pub(crate) use result::{ExitMeaning, exit_meaning};

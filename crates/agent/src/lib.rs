@@ -13,6 +13,7 @@
 //! | Which environment variables does a step get? | `supervisor/spawn/environment` |
 //! | Which outcome and cause does an exit code, a signal or a timeout give? | `supervisor/action_end`; for native actions, `actions/result` |
 //! | What do the actions `http`, `postgres`, `dns` and `haproxy` do? | `actions` |
+//! | How does it keep the name of a service with `dns`? | `actions/dns/name` |
 //! | When does the process of a step with `lasts` end? | `supervisor/watch/lasting`, `supervisor/spawn/tether` |
 //! | How is a fault injected, and what protects the coordinators from it? | `actions/fault` |
 //! | Which leader does the agent talk to, and until when may it start steps? | `session`, `lease` |
@@ -61,7 +62,7 @@ mod session;
 mod step_output;
 mod supervisor;
 
-pub use actions::act;
+pub use actions::{act, dns_verb};
 pub use agent::{run, run_and_drain, run_on};
 #[doc(hidden)]
 pub use attempt_dir::inspect_attempt;

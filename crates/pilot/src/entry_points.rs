@@ -14,6 +14,9 @@ pub use self::sighting::Sighting;
 use crate::canary::Results;
 use crate::facts::Facts;
 
+/// A client may use an answer for this long after its end.
+const LAST_REQUEST_MS: u64 = 2000;
+
 /// The order for all poolers of a service.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PoolerOrder {
@@ -52,8 +55,10 @@ pub fn pooler_order(state: &State, name: &str, now: Stamp) -> Option<PoolerOrder
 
 /// Whether some entry point may still send clients to a side other than the primary.
 pub(crate) fn has_clients(facts: &Facts<'_>, region: &str) -> bool {
-    let may_send =
-        |seen: &Observation| seen.side() == Some(region) || seen.is_split || facts.now_ms < seen.since_ms;
+    let may_send = |seen: &Observation| {
+        let is_remembered = seen.ttl_ms > 0 && facts.now_ms < seen.since_ms + LAST_REQUEST_MS;
+        seen.side() == Some(region) || seen.is_split || is_remembered
+    };
     !facts.is_routed() || facts.service.entry_points().iter().any(|(_, seen)| may_send(seen))
 }
 

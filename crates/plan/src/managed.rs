@@ -2,6 +2,7 @@
 //!
 //! The order of the variants and fields is the format on disk: only append.
 
+mod dns;
 mod driver;
 mod legacy;
 
@@ -10,6 +11,7 @@ use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::dns::{DNS_KEY, DNS_NAME, DnsName, PROVES};
 pub use self::driver::{Capability, Driver};
 use crate::plan::{Plan, Probe};
 use crate::stored::{since_7, since_8};

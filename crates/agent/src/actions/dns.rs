@@ -1,6 +1,9 @@
 //! `dns`: replaces records at a zone's primary name server (RFC 2136). With `from`, it compares and replaces in one
 //! step. It uses TCP, because a refused connection proves that nothing was sent.
 
+mod key;
+mod name;
+
 use std::collections::BTreeSet;
 use std::io::{self, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
@@ -14,6 +17,7 @@ use hickory_proto::rr::rdata::{A, AAAA, CNAME, TXT};
 use hickory_proto::rr::{DNSClass, Name, RData, Record, RecordType, TSigner};
 use serde::Deserialize;
 
+pub use self::name::dns_verb;
 use super::call::NativeCall;
 use super::result::{ActionOutput, ActionResult, Failure};
 
@@ -21,7 +25,7 @@ use super::result::{ActionOutput, ActionResult, Failure};
 const MAX_CLOCK_SKEW_SECS: u16 = 300;
 
 /// The parameters in the plan.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Dns {
     server: String,
@@ -38,7 +42,7 @@ pub(super) struct Dns {
     timeout: u64,
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Tsig {
     name: String,
@@ -47,7 +51,7 @@ struct Tsig {
     key: Option<String>,
 }
 
-#[derive(Debug, Clone, Copy, Default, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 enum Kind {
     #[default]
     A,
@@ -119,7 +123,7 @@ impl Dns {
 
     /// Runs when a prerequisite did not hold. If the records are as wanted, they were replaced before.
     fn check_already_set(&self) -> Result<ActionResult, ActionResult> {
-        let CurrentRecords { records, alias } = self
+        let CurrentRecords { records, alias, .. } = self
             .current_records()
             .map_err(|failure| failure.after("the expected records have changed").with_unknown_outcome())?;
         let name = &self.name;
@@ -222,7 +226,8 @@ impl Dns {
         });
         let wanted = self.record_type();
         let of_type = answer.answers.iter().filter(|record| record.record_type() == wanted);
-        Ok(CurrentRecords { records: of_type.map(|record| normalize(&record.data)).collect(), alias })
+        let ttl = of_type.clone().map(|record| record.ttl).max();
+        Ok(CurrentRecords { records: of_type.map(|record| normalize(&record.data)).collect(), alias, ttl })
     }
 
     fn record_type(&self) -> RecordType {
@@ -253,11 +258,7 @@ impl Dns {
         }
         let mut message = message_about(zone, RecordType::SOA);
         message.metadata.op_code = OpCode::Update;
-        let none = |class, kind| {
-            let mut record = Record::update0(own.clone(), 0, kind);
-            record.dns_class = class;
-            record
-        };
+        let none = |class, kind| whole_set(&own, class, kind);
         let absent = |kind| none(DNSClass::NONE, kind);
         // An empty `from` means that no record may exist.
         if self.from.as_ref().is_some_and(Vec::is_empty) {
@@ -316,6 +317,13 @@ impl Tsig {
     }
 }
 
+/// Stands for all records of a type, in a prerequisite or a deletion.
+fn whole_set(name: &Name, class: DNSClass, kind: RecordType) -> Record {
+    let mut record = Record::update0(name.clone(), 0, kind);
+    record.dns_class = class;
+    record
+}
+
 /// A message that the server has to answer from its own zones.
 fn message_about(name: Name, kind: RecordType) -> Message {
     let mut message = Message::query();
@@ -367,6 +375,7 @@ struct CurrentRecords {
     records: BTreeSet<String>,
     /// The target, if the name is an alias.
     alias: Option<String>,
+    ttl: Option<u32>,
 }
 
 /// A record's value for comparisons: names in lower case.

@@ -27,6 +27,7 @@ pub(crate) fn run() -> Option<ExitCode> {
             return Some(baton_drivers::haproxy::shift(&words));
         }
         ("haproxy-side", [verb]) => return Some(baton_drivers::haproxy::operate(verb.to_str()?)),
+        ("driver", [name, verb]) if name == "dns" => return Some(baton_agent::dns_verb(verb.to_str()?)),
         ("driver", [name, verb]) => return Some(baton_drivers::run(name.to_str()?, verb.to_str()?)),
         ("demo-store", [verb]) => store::run(verb.to_str()?).map_err(Failure::from),
         ("demo-network", []) => network::enter().map_err(Failure::from),

@@ -8,9 +8,10 @@ use baton_engine::managed::{EntryPoint, Observation, Standing};
 use baton_engine::services::ManagedService;
 use baton_engine::{Command, Stamp, State};
 use baton_pilot::{PoolerOrder, Sighting, pooler_order};
-use baton_plan::managed::{ManagedSide, Pooler};
+use baton_plan::managed::{ManagedSide, PROVES, Pooler};
 use baton_plan::plan::{self, Probe};
 use baton_plan::reference::Template;
+use futures::future::join_all;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::leader::questions::Lane;
@@ -23,6 +24,8 @@ const VERB_TIMEOUT_MS: u64 = 30_000;
 const CHECK_INTERVAL: Duration = Duration::from_millis(20);
 /// For an entry point that is out of line. It is also well below the silence after which a pooler's host acts alone.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// One call of `locate` in so many also proves that `route` would work.
+const PROOF_ROUNDS: usize = 8;
 const SILENCE: &str = "it or its agent does not answer";
 
 /// The entry points of a service that need a round now.
@@ -103,29 +106,54 @@ impl Round<'_> {
         Some(())
     }
 
+    /// Observes the route for as long as the primary and the result of `route` stay the same.
     async fn locate(&self) -> Option<()> {
         let basis =
             || self.read(|service| Some((service.record.primary.clone(), service.record.routed.clone())));
         let before = basis();
-        let query = self.read(|service| {
-            let regions =
-                service.primary().into_iter().chain(service.record.sides.keys().map(String::as_str));
-            let locate = service.file.locate.as_ref()?;
-            Some(regions.into_iter().find_map(|region| side_query(service, region, locate, &[])))
-        })?;
-        let answer = match &query {
-            Some((agent, query)) => self.term.questions.query(Lane::Service, agent, query).await.ok(),
-            None => None,
-        };
-        // An answer from before the end of a `route` says nothing about its effect.
-        if basis() != before {
-            return Some(());
+        for round in 0_usize.. {
+            let recorded = self.read(|service| Some(service.observation(self.entry_point).standing))?;
+            let is_stuck = matches!(recorded, Standing::Stuck(_));
+            let said = self.look(is_stuck || round % PROOF_ROUNDS == 1).await?;
+            // An answer from before the end of a `route` says nothing about its effect.
+            if basis() != before {
+                break;
+            }
+            let seen = self
+                .observe(said.map_err(|why| format!("`locate` fails: {why}")), Sighting::of_route)
+                .await?;
+            self.rest(&seen, || basis() == before).await;
         }
-        let said = answer.map_or_else(|| Err("no agent answers".to_owned()), outputs);
-        let seen =
-            self.observe(said.map_err(|why| format!("`locate` fails: {why}")), Sighting::of_route).await?;
-        self.rest(&seen, || basis() == before).await;
         Some(())
+    }
+
+    /// The outputs of `locate` on the primary, or else on another side. Each side would run `route`, so all give their proof.
+    async fn look(&self, proves: bool) -> Option<Result<BTreeMap<String, String>, String>> {
+        let mut queries = self.read(|service| {
+            let others = service.record.sides.keys().filter(|region| service.primary() != Some(region));
+            let regions = service.primary().into_iter().chain(others.map(String::as_str));
+            let (locate, more) =
+                (service.file.locate.as_ref()?, [(PROVES, if proves { "true" } else { "false" })]);
+            let able = regions.filter(|region| service.may_take_over(region));
+            Some(Vec::from_iter(able.filter_map(|region| side_query(service, region, locate, &more))))
+        })?;
+        queries.truncate(if proves { usize::MAX } else { 1 });
+        let ask = async |(agent, query): &(String, Query)| {
+            self.term.questions.query(Lane::Service, agent, query).await.ok().map(outputs)
+        };
+        let Some((first, others)) = queries.split_first() else {
+            return Some(Err("no agent answers".to_owned()));
+        };
+        let proofs = others.iter().map(async |one| {
+            let said = timeout(ANSWER_TIMEOUT, ask(one)).await.ok()??;
+            Some(format!("on {}, {}", one.0, said.map_or_else(Some, |mut said| said.remove("problem"))?))
+        });
+        let (said, problems) = tokio::join!(ask(first), join_all(proofs));
+        let mut said = said.unwrap_or_else(|| Err("no agent answers".to_owned()));
+        if let (Ok(said), Some(problem)) = (&mut said, problems.into_iter().flatten().next()) {
+            said.entry("problem".to_owned()).or_insert(problem);
+        }
+        Some(said)
     }
 
     async fn observe(

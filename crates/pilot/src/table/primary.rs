@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use baton_engine::managed::{Clearance, Commits, Order, Role, Succession};
+use baton_engine::managed::{Clearance, Commits, EntryPoint, Order, Role, Succession};
 use baton_plan::managed::Job;
 
 use super::{RESTART_GRACE_MS, run};
@@ -169,7 +169,10 @@ fn synchronize<'a>(facts: &Facts<'_>, copies: BTreeSet<String>, why: Why<'a>) ->
 }
 
 pub(super) fn route<'a>(facts: &Facts<'a>) -> Verdict<'a> {
-    let is_needed = facts.is_sound() && !facts.is_routed();
+    // Only a look before the change shows for how long clients remember the earlier target.
+    let is_seen = facts.service.file.locate.is_none()
+        || facts.service.record.entry_points.contains_key(&EntryPoint::Route);
+    let is_needed = facts.is_sound() && !facts.is_routed() && is_seen;
     if is_needed && facts.is_due(Job::Route, facts.primary) {
         run(facts, Job::Route, facts.primary, Why::Unrouted)
     } else {

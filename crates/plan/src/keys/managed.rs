@@ -38,6 +38,31 @@ pub(crate) static POOLER: Object = Object {
     ],
 };
 
+pub(crate) static MANAGED_NAME: Object = Object {
+    name: "the name of a service",
+    doc: "Baton keeps the name at the side that serves, and observes it at all name servers of its zone.",
+    keys: &[
+        required("name", Text, "The full name, such as `shop.example.com`."),
+        required("server", Text, "The zone's primary name server, `HOST:PORT`, or `HOST` with port 53."),
+        key(
+            "key",
+            Text,
+            "Where the agents read the key that signs updates: `env:NAME` or `file:PATH`. It is a key file of BIND or Knot, or `ALGORITHM:NAME:SECRET`. Without it, the command `route` changes the name.",
+        ),
+        key(
+            "to",
+            ByName(&Text),
+            "By region: the value of the record. An IPv4 address gives an A record, an IPv6 address an AAAA record, and a name a CNAME. Default: the `host` of each side.",
+        ),
+        key("zone", Text, "The zone. Default: the one that the server names."),
+        key(
+            "ttl",
+            Shape::Whole(0, 604_800),
+            "The time to live, in seconds. Default: that of the present record, or 60.",
+        ),
+    ],
+};
+
 pub(crate) static MANAGED_OBJECTIVES: Object = Object {
     name: "the objectives of a service",
     doc: "Baton asks before a move that could lose more.",

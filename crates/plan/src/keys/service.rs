@@ -53,6 +53,7 @@ pub(crate) static SERVICE_SPEC: Object = Object {
             Shape::ListOf(&Shape::Or(&Shape::Text, &super::POOLER)),
             "With `sides`: the PgBouncers in front of it. A planned move holds their clients, so that no transaction fails.",
         ),
+        key("dns", Shape::Object(&super::MANAGED_NAME), "With `sides`: the name by which clients find it."),
         key("beside", Name, "With `sides` and without data: the service in whose region it runs."),
         key(
             "every",

@@ -1,5 +1,6 @@
 //! Reads a service with `sides`. Its regions, limits, lease and plans follow from them.
 
+mod dns;
 mod drivers;
 mod plans;
 mod poolers;
@@ -25,8 +26,19 @@ use crate::managed::{self, Job, Managed, ManagedSide, RescueSettings};
 use crate::service::Service;
 
 /// The keys that only a service with `sides` has.
-pub(super) const KEYS: [&str; 10] =
-    ["sides", "uses", "commands", "with", "failover", "objectives", "beside", "every", "rescue", "poolers"];
+pub(super) const KEYS: [&str; 11] = [
+    "sides",
+    "uses",
+    "commands",
+    "with",
+    "failover",
+    "objectives",
+    "beside",
+    "every",
+    "rescue",
+    "poolers",
+    "dns",
+];
 const DERIVED_KEYS: [&str; 7] = ["regions", "active", "limits", "move", "join", "data", "check"];
 const DEFAULT_LEASE_MS: u64 = 5000;
 const DEFAULT_RPO_MS: u64 = 30_000;
@@ -67,7 +79,8 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, hosts: &UsedHosts) -> 
     if is_active_active {
         check_active_active(&fields, &sides);
     }
-    let verbs = Verbs::read(&fields, driver.as_ref(), &sides)?;
+    let of_name = optional(fields.get("dns").map(|field| dns::commands(field, &sides)))?;
+    let verbs = Verbs::read(&fields, driver.as_ref(), of_name.as_ref(), &sides)?;
     let (lease_ms, rpo_ms) = protection(&fields, &sides, has_data, interval_ms?)?.unzip();
 
     let about = about?;
@@ -112,6 +125,12 @@ fn check_active_active(fields: &Fields<'_>, sides: &[ManagedSide]) {
         field.report_at_key(
             "an active-active service cannot be `beside` another",
             "write `needs: [NAME]` instead",
+        );
+    }
+    if let Some(field) = fields.get("dns") {
+        field.report_at_key(
+            "an active-active service has no single side for a name",
+            "let the name lead to its balancers",
         );
     }
     let Some(field) = fields.get("sides") else { return };

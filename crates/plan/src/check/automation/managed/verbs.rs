@@ -33,7 +33,13 @@ struct CheckedVerb {
 }
 
 impl Verbs {
-    pub(super) fn read(fields: &Fields<'_>, driver: Option<&Driver>, sides: &[ManagedSide]) -> Option<Verbs> {
+    /// `of_name` has the commands of `dns`.
+    pub(super) fn read(
+        fields: &Fields<'_>,
+        driver: Option<&Driver>,
+        of_name: Option<&Node>,
+        sides: &[ManagedSide],
+    ) -> Option<Verbs> {
         let Some(place) = fields.get("commands").or(fields.get("uses")) else {
             fields.report(
                 "the service has neither `uses` nor `commands`",
@@ -80,6 +86,29 @@ impl Verbs {
                 }),
             };
             verbs.insert(name, read);
+        }
+        if let Some((commands, field)) = of_name.zip(fields.get("dns")) {
+            for name in ["route", "locate"] {
+                // The `route` of a driver does not change the name.
+                let is_own = own.as_ref().is_some_and(|own| own.has(name));
+                let read = match commands.child_node(name) {
+                    None if is_own => continue,
+                    None => field.refuse(
+                        "the name has neither a `key` nor a command `route`",
+                        "add `key: file:PATH`, or a `route` under `commands` that changes the name",
+                    ),
+                    Some(_) if verbs.contains_key(name) => field.refuse(
+                        format!("`dns` gives the service its `{name}`, and it has another"),
+                        if is_own {
+                            format!("remove `{name}`")
+                        } else {
+                            "list the `standbys` as sides with `failover: never`".to_owned()
+                        },
+                    ),
+                    Some(node) => template(name, node, sides, field),
+                };
+                verbs.insert(name, read.map(|template| CheckedVerb { template, is_native: false }));
+            }
         }
         let has = |name: &str| verbs.contains_key(name) || own.as_ref().is_some_and(|own| own.has(name));
         let is_synchronous = sides.iter().any(ManagedSide::is_synchronous);
