@@ -195,6 +195,9 @@ pub(crate) async fn steer_service(
                 return Ok(at(client.discard_commits(&name, &region, reason, &origin).await?.revision));
             }
             Decision::Enter(region) => options.to = Some(region),
+            Decision::MoveBeside(other, region) => {
+                (options.services, options.to) = (vec![other], Some(region))
+            }
             Decision::Leave(region) => options.from = Some(region),
             Decision::AcceptLoss(region) => (options.to, options.accept_loss) = (Some(region), true),
         }

@@ -92,7 +92,7 @@ impl<'a> Facts<'a> {
         let has_failed = is_fit && self.has_failed_promotion(region);
         (
             !is_fit,
-            has_failed,
+            has_failed || matches!(self.service.spare_result(region), Some(Err(_))),
             self.side(region).position().is_none(),
             !self.answers(region),
             self.service.rank(region),

@@ -1,5 +1,6 @@
 //! The services on which a managed service depends.
 
+use baton_engine::services::ManagedService;
 use baton_plan::managed::Job;
 
 use crate::facts::Facts;
@@ -45,5 +46,23 @@ impl<'a> Facts<'a> {
     pub(crate) fn beside(&self) -> Option<&'a str> {
         let other = self.service.file.beside.as_ref().filter(|_| self.missing_need().is_none())?;
         self.regions().find(|region| self.state.serves_in(other, region))
+    }
+
+    /// The service named by `beside`, and a region that is fit for both. Only a person moves data for this service's sake.
+    pub(crate) fn refuge(&self) -> Option<(&'a str, &'a str)> {
+        let name = self.service.file.beside.as_deref().filter(|_| self.beside() == Some(self.primary))?;
+        let other =
+            self.state.managed(name, self.service.now).filter(|other| other.record.pause.is_none())?;
+        let is_fit = |region: &&str| {
+            let is_ready = |service: &ManagedService<'_>| {
+                service.file.side(region).is_some()
+                    && service.obstacle(region).is_none()
+                    && service.objection(region).is_none()
+                    && service.stranding(region).is_none()
+                    && !matches!(service.spare_result(region), Some(Err(_)))
+            };
+            is_ready(&self.service) && is_ready(&other) && other.file.beside.is_none()
+        };
+        Some((name, self.others().find(is_fit)?))
     }
 }

@@ -46,9 +46,13 @@ fn moves<'a>(facts: &Facts<'a>) -> Vec<Next<'a>> {
     let goals =
         facts.others().filter(|region| service.file.beside.is_none() && service.obstacle(region).is_none());
     let is_planned = facts.condition.serves() == Some(true);
-    let is_refused =
-        |region: &str| is_planned && service.objection(region).or(service.objection(facts.primary)).is_some();
-    goals.filter(|region| !is_refused(region)).map(|region| Next::Enter(service.name, region)).collect()
+    let is_refused = |region: &str| {
+        let objection = service.objection(region).or(service.objection(facts.primary));
+        is_planned && (objection.is_some() || service.stranding(region).is_some())
+    };
+    let own = goals.filter(|region| !is_refused(region)).map(|region| Next::Enter(service.name, region));
+    let refuge = facts.refuge().filter(|_| !is_planned).map(|(other, region)| Next::Enter(other, region));
+    own.chain(refuge).collect()
 }
 
 /// The steps that can lose data.

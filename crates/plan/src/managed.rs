@@ -101,6 +101,9 @@ pub struct Managed {
     /// The verb `locate`, which tells where `route` leads now. It has the parameters of `status`.
     #[serde(default, with = "since_8")]
     pub locate: Option<Probe>,
+    /// It has no data, and the sides other than the primary run too.
+    #[serde(default, with = "since_8")]
+    pub has_running_spares: bool,
 }
 
 /// The verbs of a rescue, and its time. Both verbs have the parameters of `status`, and those named `RESCUE_…`.
@@ -327,7 +330,7 @@ impl Managed {
 
     /// Whether it has anything that came with release 0.8, and that an older cluster could not store.
     pub fn has_keys_of_0_8(&self) -> bool {
-        self.locate.is_some() || !self.has_data() && self.examine.is_some()
+        self.locate.is_some() || self.has_running_spares || !self.has_data() && self.examine.is_some()
     }
 
     /// Whether it has a `route` for its clients. That of the driver `postgres` only moves further standbys.

@@ -32,7 +32,7 @@ views! {
     EntryPointView => EntryPoint { kind, name, agent, leads_to, is_in_line, summary }
     RestartView => ServiceRestart { state, summary, maintains, left }
     ServiceWorkView => ServiceWork { run, purpose }
-    ServiceOfferView => ServiceOffer { action, region }
+    ServiceOfferView => ServiceOffer { action, region, service }
     CanaryView => CanaryResult { from, side, failure }
     AvailabilityView => Availability { since = since_ms, watched_ms, down_ms, unmeasured_ms }
     OutageView => Outage {

@@ -151,10 +151,13 @@ pub struct ServiceSide {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct ServiceOffer {
-    /// `enter`, `leave`, `pause`, `resume`, `discard`, `declare_off`, `accept_loss` or `cancel_restart`. Later releases may add others.
+    /// `enter`, `leave`, `pause`, `resume`, `discard`, `declare_off`, `accept_loss`, `cancel_restart` or `move_beside`. Later releases may add others.
     pub action: String,
     /// The side that it concerns.
     pub region: Option<String>,
+    /// For `move_beside`: the service that moves there, and that this one follows.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub service: Option<String>,
 }
 
 /// A run that works on a service.

@@ -55,6 +55,9 @@ pub struct Status {
     /// Its log has other bytes than before at a position that it had shown.
     #[serde(with = "since_8")]
     pub is_rewritten: bool,
+    /// What a spare has made of one request of the canary, if the leader has sent one.
+    #[serde(with = "since_8")]
+    pub canary: Option<Result<(), Box<str>>>,
 }
 
 /// How many of its acknowledged writes a primary has in a log that `export` can read.
@@ -186,6 +189,7 @@ impl Status {
             unapplied_s: get("unapplied").and_then(|text| text.parse().ok()).unwrap_or(0),
             listeners: get("listeners").and_then(|text| text.parse().ok()).unwrap_or(0),
             checksum: get("checksum").and_then(|text| text.parse().ok()),
+            canary: None,
             is_rewritten: flag(outputs, "rewritten"),
             warning: warning(outputs),
             rescuable: match get("rescuable") {

@@ -10,6 +10,7 @@ mod maintenance;
 mod obstacle;
 mod record;
 mod rescue;
+mod spares;
 mod traffic;
 
 use baton_lease::Lease;

@@ -9,6 +9,7 @@ use baton_engine::{Command, State};
 use baton_plan::automation::Kind;
 use baton_plan::canary::Canary;
 use baton_plan::params::ParamScope;
+use baton_plan::service::Service;
 use futures::future::join_all;
 use tokio::time::sleep;
 
@@ -124,13 +125,31 @@ pub(super) fn login_query(
     };
     let senders = baton_pilot::senders(state, name, &able_agents(term, state));
     let (sender, agent) = senders.into_iter().find(|(sender, _)| *sender != region && !fails(sender))?;
+    Some((agent.to_owned(), query_to(service, sender, region, Purpose::Connect)?))
+}
+
+/// An agent whose canary has succeeded before, and its request to a spare. The spare's own region comes last.
+pub(super) fn spare_query(
+    term: &LeaderTerm,
+    state: &State,
+    name: &str,
+    region: &str,
+) -> Option<(String, Query)> {
+    let (service, record) =
+        state.service(name).filter(|(_, record)| !record.canary_sides().contains(&region))?;
+    let clients = record.clients();
+    let fails =
+        |sender: &str| clients.results.iter().any(|one| one.sender == sender && one.failure.is_some());
+    let senders = baton_pilot::senders(state, name, &able_agents(term, state)).into_iter();
+    let proven = senders.filter(|(sender, _)| clients.worked.contains_key(*sender));
+    let (sender, agent) = proven.min_by_key(|(sender, _)| (fails(sender), *sender == region))?;
+    Some((agent.to_owned(), query_to(service, sender, region, Purpose::Perform)?))
+}
+
+fn query_to(service: &Service, sender: &str, region: &str, purpose: Purpose) -> Option<Query> {
     let mut values = service.managed.as_ref()?.side(region)?.values.clone();
     values.insert("region".to_owned(), region.to_owned());
-    let params = Canary::params(sender, "", values);
-    let query = Query::new(&request.command, Purpose::Connect, request.timeout_ms, |text| {
-        text.render(&ParamScope(&params))
-    });
-    Some((agent.to_owned(), query.ok()?.with_params(params)))
+    query(service.canary.as_deref()?, purpose, Canary::params(sender, "", values))
 }
 
 fn encode_service(state: &State, name: &str, sender: &str) -> Option<api::Canary> {
@@ -171,13 +190,16 @@ fn head(canary: &Canary, name: &str, sender: &str) -> api::Canary {
 }
 
 fn request(canary: &Canary, params: BTreeMap<String, String>) -> Option<api::Query> {
+    Some(convert::wire_query(0, &query(canary, Purpose::Perform, params)?))
+}
+
+fn query(canary: &Canary, purpose: Purpose, params: BTreeMap<String, String>) -> Option<Query> {
     let fill = |text: &baton_plan::reference::Template| text.render(&ParamScope(&params));
-    let mut query =
-        Query::new(&canary.request.command, Purpose::Perform, canary.request.timeout_ms, fill).ok()?;
+    let mut query = Query::new(&canary.request.command, purpose, canary.request.timeout_ms, fill).ok()?;
     // The commands of a service have these variables too.
     let shared = ["region", "host", "port"].into_iter();
     let shared =
         shared.filter_map(|name| Some((format!("BATON_{}", name.to_uppercase()), params.get(name)?.clone())));
     query.environment.extend(shared);
-    Some(convert::wire_query(0, &query.with_params(params)))
+    Some(query.with_params(params))
 }

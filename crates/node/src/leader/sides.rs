@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use baton_api::{ReadOutput, from_agent, to_agent};
+use baton_engine::command::Mode;
 use baton_engine::effect::{Purpose, Query, QueryAnswer};
 use baton_engine::managed::{ProgressReport, Role, Status};
 use baton_engine::services::ManagedService;
@@ -16,7 +17,7 @@ use baton_plan::plan::Probe;
 use futures::future::join_all;
 use tokio::time::{sleep, timeout};
 
-use crate::leader::clients::login_query;
+use crate::leader::clients::{login_query, spare_query};
 use crate::leader::keepers::await_reports;
 use crate::leader::outdated::Outdated;
 use crate::leader::questions::Lane;
@@ -109,13 +110,31 @@ impl SideQuestion {
             Some((self.query(service, &service.file.status, released.as_slice())?, service.topology))
         })?;
         let answer = outputs(term.questions.query(Lane::Service, &self.agent, &query).await.ok()?);
-        let answer = answer.and_then(|outputs| Status::parse(&outputs, topology));
+        let mut answer = answer.and_then(|outputs| Status::parse(&outputs, topology));
+        if let Some(status) = answer.as_mut().ok().filter(|status| status.role == Role::Primary) {
+            status.canary = self.try_spare(term).await;
+        }
         Some(Command::RecordStatus {
             service: self.service.clone(),
             region: self.region.clone(),
             asked,
             answer,
         })
+    }
+
+    /// Sends one request of the canary to a spare that runs. A failover does not wait for that.
+    async fn try_spare(&self, term: &LeaderTerm) -> Option<Result<(), Box<str>>> {
+        let (name, now) = (&self.service, term.clock.now());
+        let (sender, query) = term.cluster.read(|state| {
+            let service = state.managed(name, now).filter(|service| service.can_prove_spares())?;
+            let is_needed = match state.managed_move(name).filter(|(_, task)| task.side == self.region) {
+                Some((run, task)) => service.needs_proof(task, state.runs.get(run)?.mode == Mode::Graceful),
+                None => service.file.has_running_spares,
+            };
+            is_needed.then(|| spare_query(term, state, name, &self.region))?
+        })?;
+        let answer = term.questions.query(Lane::Service, &sender, &query).await.ok()?;
+        Some(if answer.succeeded { Ok(()) } else { Err(answer.message.into()) })
     }
 
     async fn release(&self, term: &LeaderTerm) -> Option<()> {

@@ -103,6 +103,11 @@ fn render<'a>(facts: &Facts<'a>, why: Why<'a>) -> Advice<'a> {
             Some(other) if facts.missing_need().is_some() => {
                 advice(format!("It runs beside {other}, and waits for that"), Next::Show(other))
             }
+            _ if let Some((other, region)) = facts.refuge() => {
+                let text = format!("It runs beside {other}, and both could move to {region}");
+                let needs_person = facts.is_restart_budget_spent().then_some(true);
+                Advice { needs_person, ..advice(text, Next::Enter(other, region)) }
+            }
             _ if !service.has_agent(primary) => render(facts, Why::AgentAway),
             _ => advice(None, show(facts)),
         },

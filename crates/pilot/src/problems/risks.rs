@@ -33,6 +33,12 @@ pub(super) fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Concern> {
         Some(Obstacle::NoFence) if facts.lacks_permit() => {
             ("its keepers have no permit yet".to_owned(), show(facts))
         }
+        None if let Some(Err(why)) = service.spare_result(region) => {
+            (format!("its canary fails there: {why}"), show(facts))
+        }
+        None if service.file.has_running_spares && !facts.is_running(region) => {
+            (format!("its spare is {}", service.role(region)?.word()), show(facts))
+        }
         None if !facts.has_data() => return None,
         None | Some(Obstacle::Loss(None)) if !service.follows(region) => {
             (format!("{region} does not follow {}", facts.primary), show(facts))

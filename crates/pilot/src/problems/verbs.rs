@@ -68,12 +68,14 @@ pub(super) fn failing_verb(facts: &Facts<'_>, region: &str) -> Option<Concern> {
         Job::Synchronize if service.role(region).is_none() => facts.has_just_failed(*job, region),
         Job::Synchronize => facts.commits() != Some(Commits::Synchronous),
         Job::Stop => !facts.is(region, Role::Stopped),
+        Job::Start if !facts.has_data() => !facts.is_running(region),
         _ if facts.has_data() => !service.follows(region),
         _ => facts.beside() == Some(region),
     };
     let jobs: &[Job] = match region == facts.primary {
         true => &[Job::Route, Job::Synchronize],
         false if facts.has_data() => &[Job::Follow, Job::Stop, Job::Start],
+        false if service.file.has_running_spares => &[Job::Start, Job::Move],
         false => &[Job::Stop, Job::Move],
     };
     let (job, why) = jobs

@@ -39,7 +39,7 @@ fn first_primary<'a>(facts: &Facts<'a>) -> Option<&'a str> {
         _ if !facts.regions().all(is_known) => None,
         [only] if facts.is_new() => Some(only),
         _ if facts.has_data() => None,
-        [first, ..] => Some(first),
+        [first, ..] => facts.beside().filter(|region| primaries.contains(region)).or(Some(first)),
         [] => facts.beside().or(facts.regions().find(can_start)),
     }
 }

@@ -32,12 +32,10 @@ pub(super) fn stop_primary<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
     let side = facts.side(region);
     let was_primary = side.status.as_ref().is_some_and(|last| last.role == Role::Primary);
     let hangs = was_primary && side.failure.is_some() && side.is_current();
-    let has_no_clients = facts.has_data() || facts.is_sound() && !has_clients(facts, region);
-    if has_no_clients && (facts.is(region, Role::Primary) || hangs) {
-        run(facts, Job::Stop, region, Why::SecondPrimary)
-    } else {
-        Pass
-    }
+    let is_surplus = facts.has_data()
+        || !facts.service.file.has_running_spares && facts.is_sound() && !has_clients(facts, region);
+    let runs = facts.is(region, Role::Primary) || !facts.has_data() && facts.is(region, Role::Starting);
+    if is_surplus && (runs || hangs) { run(facts, Job::Stop, region, Why::SecondPrimary) } else { Pass }
 }
 
 /// Until the permit has ended, each new leader must assume a further renewal, and so a larger loss of a fallback.
@@ -74,15 +72,16 @@ pub(super) fn prepare_fallback<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'
     }
 }
 
-/// It does not wait for a primary, because the copy may have to take over.
+/// It starts a spare that should run, too. It does not wait for a primary, because the copy may have to take over.
 pub(super) fn start_copy<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
-    if !is_stopped_copy(facts, region) {
+    let is_stopped_spare = facts.service.file.has_running_spares && facts.is(region, Role::Stopped);
+    if !is_stopped_copy(facts, region) && !is_stopped_spare {
         return Pass;
     }
     let is_broken = facts.side(region).position().is_none()
         || facts.has_just_failed(Job::Start, region)
         || facts.streak(Job::Start, region).len() >= MAX_STARTS;
-    if is_broken && facts.is_sound() {
+    if is_broken && facts.has_data() && facts.is_sound() {
         Pass
     } else if is_witness(facts, region) {
         Wait(Why::Witness)

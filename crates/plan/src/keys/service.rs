@@ -54,6 +54,11 @@ pub(crate) static SERVICE_SPEC: Object = Object {
             "With `sides`: the PgBouncers in front of it. A planned move holds their clients, so that no transaction fails.",
         ),
         key("dns", Shape::Object(&super::MANAGED_NAME), "With `sides`: the name by which clients find it."),
+        key(
+            "spare",
+            Word(&["stopped", "running"]),
+            "With `sides` and without data: whether the sides other than the primary run too. Default: stopped.",
+        ),
         key("beside", Name, "With `sides` and without data: the service in whose region it runs."),
         key(
             "every",

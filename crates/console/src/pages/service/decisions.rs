@@ -14,6 +14,8 @@ use crate::rendered_page::Part;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Decision {
     Enter(String),
+    /// The service beside which it runs, and the region to which both move.
+    MoveBeside(String, String),
     Leave(String),
     AcceptLoss(String),
     DeclareOff(String),
@@ -41,6 +43,7 @@ impl Decision {
     fn of(offer: &ServiceOffer) -> Option<Decision> {
         Some(match (offer.action.as_str(), offer.region.clone()) {
             ("enter", Some(region)) => Decision::Enter(region),
+            ("move_beside", Some(region)) => Decision::MoveBeside(offer.service.clone()?, region),
             ("leave", Some(region)) => Decision::Leave(region),
             ("accept_loss", Some(region)) => Decision::AcceptLoss(region),
             ("declare_off", Some(region)) => Decision::DeclareOff(region),
@@ -56,6 +59,7 @@ impl Decision {
     pub(crate) fn value(&self) -> String {
         match self {
             Decision::Enter(region) => format!("to:{region}"),
+            Decision::MoveBeside(_, region) => format!("beside:{region}"),
             Decision::Leave(region) => format!("from:{region}"),
             Decision::AcceptLoss(region) => format!("accept-loss:{region}"),
             Decision::DeclareOff(region) => format!("off:{region}"),
@@ -100,6 +104,10 @@ impl Decision {
                     (true, None) => format!("{region} becomes the primary."),
                     (false, _) => format!("{region} becomes the primary. Clients may see a short gap."),
                 },
+            ),
+            Decision::MoveBeside(other, region) => (
+                format!("Move {other} to {region}"),
+                format!("{other} moves without a loss, and {} follows it.", service.name),
             ),
             Decision::Leave(region) => {
                 (format!("Drain {region}"), format!("{region} gets no traffic until a person returns it."))

@@ -23,6 +23,9 @@ const PATIENCE_MS: u64 = 10_000;
 const FINAL_POSITION_MS: u64 = 2000;
 /// How long the transactions of a pooler may take to end. Its other clients wait meanwhile.
 const DRAIN_MS: u64 = 5000;
+/// How long a side without data may be starting, and how long it may then fail its canary.
+const START_MS: u64 = 300_000;
+const PROOF_MS: u64 = 60_000;
 const RECHECK_MS: u64 = 250;
 /// An attempt that is taken back, or that its agent cannot start, is made only once more.
 const MAX_ATTEMPTS: usize = 2;
@@ -412,13 +415,25 @@ impl Judge<'_> {
             _ if service.primary() != Some(if has_data { side } else { from }) => {
                 refuse(format!("{side} has not become the primary"))
             }
+            Some(Role::Primary) if service.needs_proof(self.task, self.is_graceful) => {
+                let why = match service.spare_result(side) {
+                    Some(Ok(())) => return Verdict::Done(format!("{side} answers the canary").into()),
+                    Some(Err(why)) => why,
+                    None => "no agent has sent it",
+                };
+                let start_ms = service.record.sides[side].since_ms.saturating_sub(self.runnable_ms);
+                self.wait(
+                    start_ms.min(START_MS) + PROOF_MS,
+                    format!("{side} does not answer the canary: {why}"),
+                )
+            }
             Some(Role::Primary) if !has_data || service.has_all_data(side) => {
                 Verdict::Done(format!("{side} serves").into())
             }
             _ if !service.has_agent(side) => self.object(side, Obstacle::NoAgent),
             Some(Role::Stopped) if has_data => refuse(format!("{side} has stopped")),
             // A service without data may need long to start, and the old side serves meanwhile.
-            Some(Role::Starting) if !has_data => self.wait(30 * PATIENCE_MS, format!("{side} is starting")),
+            Some(Role::Starting) if !has_data => self.wait(START_MS, format!("{side} is starting")),
             _ => self.wait(2 * PATIENCE_MS, format!("`status` does not report a primary in {side}")),
         }
     }

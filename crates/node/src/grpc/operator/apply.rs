@@ -42,15 +42,19 @@ impl OperatorService {
         if !request.dry_run && state.has_applied(&request.request_id, &digest) {
             return Ok(ApplyResponse { repeated: true, revision, ..ApplyResponse::default() });
         }
-        let (changes, response) = in_place(|| self.prepare(&state, &request, caller))?;
+        let (changes, mut response) = in_place(|| self.prepare(&state, &request, caller))?;
         let is_needed = !request.dry_run && !changes.changed_ids().is_empty();
         let mut automations = Vec::new();
-        for (document, _) in changes.stored.iter().filter(|_| is_needed) {
+        for (document, _) in &changes.stored {
             if let Document::Automation(automation) = document {
                 automations.push(&**automation);
             }
         }
-        self.require_no_rival(&automations).await?;
+        if is_needed {
+            self.require_no_rival(&automations).await?;
+        } else if request.dry_run {
+            response.warnings.extend(self.foresee_stops(&automations).await?);
+        }
         let request = without_roles(request.request_id, request.operator);
         let command = Command::Apply { request, digest, changes: Box::new(changes) };
         in_place(|| command.check_size()).map_err(convert::rejected)?;

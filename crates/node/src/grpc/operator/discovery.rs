@@ -66,6 +66,44 @@ impl OperatorService {
             .next()
             .map_or(Ok(()), |text| Err(Status::aborted(text)))
     }
+
+    /// Names the sides without data that run now, and that these files would stop.
+    pub(super) async fn foresee_stops(&self, automations: &[&Automation]) -> Handled<Vec<String>> {
+        let term = self.require_leader()?;
+        let files = automations.iter().filter_map(|automation| match automation {
+            Automation::Service(service) => Some((service.about.name.as_str(), service.managed.as_deref()?)),
+            _ => None,
+        });
+        let files = files
+            .filter(|(_, file)| !file.has_data() && !file.is_active_active() && !file.has_running_spares);
+        Ok(join_all(files.map(|(name, file)| find_stops(&term, name, file))).await.concat())
+    }
+}
+
+async fn find_stops(term: &LeaderTerm, name: &str, file: &Managed) -> Vec<String> {
+    let runs = async |side: &ManagedSide| {
+        let role =
+            timeout(RIVAL_TIMEOUT, ask(term, &side.agent, &file.status, file.values(side, None), "role"));
+        Some(role.await.ok()?.ok()?.trim() != "stopped")
+    };
+    let answers = join_all(file.sides.iter().map(runs)).await;
+    let primary_of =
+        |name: &str| term.cluster.read(|state| state.service(name)?.1.managed()?.primary.clone());
+    let first = file.sides.iter().zip(&answers).find(|(_, runs)| **runs == Some(true));
+    let kept = match &file.beside {
+        Some(other) => primary_of(other).or_else(|| primary_of(name)),
+        None => primary_of(name),
+    };
+    let kept = kept.or(first.map(|(side, _)| side.region.clone()));
+    let others = file.sides.iter().zip(answers).filter(|(side, _)| Some(&side.region) != kept.as_ref());
+    let texts = others.filter_map(|(ManagedSide { region, .. }, runs)| match runs {
+        Some(true) => {
+            Some(format!("{name} runs in {region}, and Baton would stop it there; `spare: running` keeps it"))
+        }
+        Some(false) => None,
+        None => Some(format!("`status` of {name} fails in {region}; if it runs there, Baton would stop it")),
+    });
+    texts.collect()
 }
 
 async fn find_rival(term: &LeaderTerm, service: &str, file: &Managed, side: &ManagedSide) -> Option<String> {
@@ -87,7 +125,12 @@ async fn ask(
     params: BTreeMap<String, String>,
     output: &str,
 ) -> Result<String, String> {
+    let region = params.get("region").cloned();
     let query = verb_query(probe, params).ok_or("its command lacks a value")?;
+    let query = match region {
+        Some(region) => query.with_region(&region),
+        None => query,
+    };
     let answer =
         term.questions.query(Lane::Check, agent, &query).await.map_err(|_| "its agent does not answer")?;
     outputs(answer)?.remove(output).ok_or_else(|| "its answer is empty".to_owned())

@@ -35,7 +35,10 @@ pub(crate) fn service(state: &State, name: &str, is_listed: bool) -> Option<api:
         down_since_ms: decision.down_since_wall_ms,
         needs_person: decision.question.is_some(),
         is_handled: decision.is_handled,
-        offers: baton_pilot::offers(state, name, now).into_iter().filter_map(offer).collect(),
+        offers: baton_pilot::offers(state, name, now)
+            .into_iter()
+            .filter_map(|next| offer(name, next))
+            .collect(),
         sides: managed
             .iter()
             .flat_map(|managed| managed.file.sides.iter().map(|one| side(managed, one)))
@@ -127,8 +130,12 @@ fn poolers(service: &ManagedService<'_>) -> Vec<api::PoolerView> {
     views.collect()
 }
 
-fn offer(next: Next<'_>) -> Option<api::ServiceOfferView> {
+fn offer(name: &str, next: Next<'_>) -> Option<api::ServiceOfferView> {
     let (action, region) = match next {
+        Next::Enter(other, region) if other != name => {
+            let [action, region, service] = ["move_beside", region, other].map(str::to_owned);
+            return Some(api::ServiceOfferView { action, region, service });
+        }
         Next::Enter(_, region) => ("enter", region),
         Next::Leave(_, region) => ("leave", region),
         Next::Pause(_) => ("pause", ""),
@@ -139,7 +146,11 @@ fn offer(next: Next<'_>) -> Option<api::ServiceOfferView> {
         Next::AcceptLoss(_, region) => ("accept_loss", region),
         _ => return None,
     };
-    Some(api::ServiceOfferView { action: action.to_owned(), region: region.to_owned() })
+    Some(api::ServiceOfferView {
+        action: action.to_owned(),
+        region: region.to_owned(),
+        service: String::new(),
+    })
 }
 
 fn side(service: &ManagedService<'_>, side: &ManagedSide) -> api::ManagedSideView {

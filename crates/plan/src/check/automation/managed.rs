@@ -26,7 +26,7 @@ use crate::managed::{self, Job, Managed, ManagedSide, RescueSettings};
 use crate::service::Service;
 
 /// The keys that only a service with `sides` has.
-pub(super) const KEYS: [&str; 11] = [
+pub(super) const KEYS: [&str; 12] = [
     "sides",
     "uses",
     "commands",
@@ -38,6 +38,7 @@ pub(super) const KEYS: [&str; 11] = [
     "rescue",
     "poolers",
     "dns",
+    "spare",
 ];
 const DERIVED_KEYS: [&str; 7] = ["regions", "active", "limits", "move", "join", "data", "check"];
 const DEFAULT_LEASE_MS: u64 = 5000;
@@ -92,6 +93,7 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, hosts: &UsedHosts) -> 
         release: verbs.probe("release", &about.name),
         poolers: poolers::read(&fields, &about.name, has_data, hosts)?,
         locate: verbs.probe("locate", &about.name),
+        has_running_spares: spare(&fields, has_data || is_active_active)?,
         interval_ms: interval_ms?,
         plans: plans::generate(&about, &sides, &verbs, lease_ms),
         is_automatic: is_automatic?.unwrap_or(false),
@@ -157,6 +159,14 @@ fn rescue(fields: &Fields<'_>, verbs: &Verbs, service: &str) -> Option<Option<Re
         import,
         budget_ms,
     }))
+}
+
+fn spare(fields: &Fields<'_>, has_none: bool) -> Option<bool> {
+    match fields.get("spare") {
+        None => Some(false),
+        Some(field) if has_none => field.refuse("all sides of this service run anyway", "remove `spare`"),
+        Some(field) => read_keyword(field, &[("stopped", false), ("running", true)]),
+    }
 }
 
 fn interval(field: Field<'_>) -> Option<u64> {
