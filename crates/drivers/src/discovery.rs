@@ -1,6 +1,7 @@
 //! Finds the servers that run on this host, and tries the logins that a service would need. It changes nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::{IpAddr, ToSocketAddrs, UdpSocket};
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
@@ -32,6 +33,9 @@ pub struct Answer {
     pub secrets: BTreeSet<String>,
     /// By the number of the target.
     pub refusals: BTreeMap<usize, Refusal>,
+    /// By the number of the target: the address from which its host connects there.
+    #[serde(default)]
+    pub sources: BTreeMap<usize, IpAddr>,
     /// Why further servers could not be read.
     pub failures: Vec<String>,
 }
@@ -136,6 +140,13 @@ impl Refusal {
     }
 }
 
+/// The kernel chooses the route when a socket is connected. That sends nothing with UDP.
+fn source_for(host: &str, port: u16) -> Option<IpAddr> {
+    let target = (host, port).to_socket_addrs().ok()?.next()?;
+    let socket = UdpSocket::bind(if target.is_ipv4() { "0.0.0.0:0" } else { "[::]:0" }).ok()?;
+    socket.connect(target).and_then(|()| socket.local_addr()).ok().map(|own| own.ip())
+}
+
 pub(crate) fn perform(values: &Values) -> Result<Outputs> {
     let (question, mut answer): (Question, _) =
         (serde_json::from_str(values.get("question"))?, Answer::default());
@@ -163,5 +174,7 @@ pub(crate) fn perform(values: &Values) -> Result<Outputs> {
             Some((index, try_login(host, server, &login, is_side(server))?))
         }));
     }
+    let sources = question.targets.iter().map(|(host, server)| source_for(host, server.port));
+    answer.sources = sources.enumerate().filter_map(|(index, source)| Some((index, source?))).collect();
     Ok(vec![("answer", serde_json::to_string(&answer)?)])
 }

@@ -144,13 +144,15 @@ impl Survey<'_> {
             || refusals.any(|(_, refusal)| !matches!(refusal, Refusal::Unreachable(_)))
     }
 
+    /// The number of a server in the question.
+    fn target(&self, host: &Host, server: &Server) -> Option<usize> {
+        let mut targets = self.question.targets.iter();
+        targets.position(|(address, other)| host.address.as_ref() == Some(address) && other == server)
+    }
+
     /// The hosts that cannot use a server.
     fn refusals(&self, host: &Host, server: &Server) -> Vec<(&Host, &Refusal)> {
-        let target = self
-            .question
-            .targets
-            .iter()
-            .position(|(address, other)| host.address.as_ref() == Some(address) && other == server);
+        let target = self.target(host, server);
         self.hosts
             .iter()
             .filter_map(|client| Some((client, self.answers.get(&client.name)?.refusals.get(&target?)?)))
@@ -181,11 +183,20 @@ impl Survey<'_> {
             all.extend(server.advice.iter().map(|text| format!("{driver} on {name}: {text}")));
             for (client, refusal) in self.refusals(host, server) {
                 match refusal {
-                    Refusal::Unlisted => lines.push(quoted(&self.login_rule(database, server, client)).to_string()),
+                    Refusal::Unlisted => lines.push(quoted(&self.login_rule(database, (host, server), client)).to_string()),
                     Refusal::Login(why) if self.has_password(client, database) => all.push(format!("{driver} on {name} refuses {}: {why}. Correct the login, or store its password again:\n  {store}", client.name)),
                     Refusal::Login(_) => {}
                     Refusal::Unreachable(why) => all.push(format!("{} does not reach {driver} on {name}: {why}. Let the server listen on that address, and open its port", client.name)),
                 }
+            }
+            let is_refused = |(client, refusal): &(&Host, &Refusal)| {
+                matches!(refusal, Refusal::Login(_)) && self.has_password(client, database)
+            };
+            if server.is_primary
+                && server.login_rules.is_some()
+                && self.refusals(host, server).iter().any(is_refused)
+            {
+                all.push(format!("If the database user has no password yet, as after Debian's installation, set one on {name}:\n  cd / && runuser -u postgres -- psql -p {} -c '\\password'", server.port));
             }
             if let Some((file, reload)) = server.login_rules.as_ref().filter(|_| !lines.is_empty()) {
                 let file = file.to_string_lossy();
@@ -200,10 +211,12 @@ impl Survey<'_> {
     }
 
     /// A line of `pg_hba.conf`. A host without a side only sends the canary.
-    fn login_rule(&self, database: &Database<'_>, server: &Server, client: &Host) -> String {
+    fn login_rule(&self, database: &Database<'_>, (host, server): (&Host, &Server), client: &Host) -> String {
         let databases =
             if database.0.iter().any(|(host, _)| *host == client) { "all,replication" } else { "postgres" };
-        let address = client.address.as_deref().unwrap_or(&client.name);
+        let source =
+            self.target(host, server).and_then(|target| self.answers.get(&client.name)?.sources.get(&target));
+        let address = source.map(IpAddr::to_string).or(client.address.clone()).unwrap_or(client.name.clone());
         let mask = address.parse::<IpAddr>().map_or("", |ip| if ip.is_ipv4() { "/32" } else { "/128" });
         format!(
             "host {databases} {} {address}{mask} scram-sha-256",

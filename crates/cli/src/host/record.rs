@@ -1,5 +1,7 @@
 //! The file by which a host knows that it has begun to join. Stored: fields are only added.
 
+use std::net::{SocketAddr, ToSocketAddrs};
+
 use serde::{Deserialize, Serialize};
 
 use super::layout::Layout;
@@ -48,9 +50,11 @@ impl Record {
 
     /// Behind a name or a translation, the host listens on all of its addresses.
     pub(crate) fn listening(&self, port: u16) -> String {
-        match self.address.parse().is_ok_and(baton_identity::joining::is_local) {
-            true => self.advertised(port),
-            false => format!("0.0.0.0:{port}"),
+        if self.address.parse().is_ok_and(baton_identity::joining::is_local) {
+            return self.advertised(port);
         }
+        let found = Vec::from_iter((self.address.as_str(), port).to_socket_addrs().into_iter().flatten());
+        let has_only_ipv6 = !found.is_empty() && found.iter().all(SocketAddr::is_ipv6);
+        format!("{}:{port}", if has_only_ipv6 { "[::]" } else { "0.0.0.0" })
     }
 }

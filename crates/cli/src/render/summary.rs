@@ -155,6 +155,14 @@ fn render_service(service: &Service) -> String {
         true => writeln!(text, "  next: wait; Baton calls a person if this lasts"),
         false => writeln!(text, "  next: {}", printable(&problem.next)),
     };
+    // A question that stays for minutes must not hide that clients fail.
+    for one in service
+        .entry_points
+        .iter()
+        .filter(|one| service.needs_person && service.down_since.is_none() && !one.is_in_line)
+    {
+        let _ = writeln!(text, "  also: {} {}", printable(&one.name), printable(&one.summary));
+    }
     text
 }
 

@@ -42,7 +42,7 @@ pub(crate) fn describe(
     let identifier = u64::from_ne_bytes(*control.first_chunk().context("its control file is empty")?);
     let (owner, _) = owner::account();
     let reload = format!(
-        "runuser -u {} -- {} reload -D {}",
+        "(cd / && runuser -u {} -- {} reload -D {})",
         quoted(&owner),
         quoted(&bin.join("pg_ctl").to_string_lossy()),
         quoted(&side.to_string())
