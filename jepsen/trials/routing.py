@@ -211,16 +211,19 @@ def notice_of_a_failed_promotion(shop: PooledShop) -> None:
 
 @group.trial(suite=Suite.CI)
 def pooler_that_could_not_follow(shop: PooledShop) -> None:
-    """Its settings lose the include, and then get a further database. Later, a person disables the service's own."""
+    """Its settings lose the include, get a further database, and then a typing error. Later, a person disables the service's own."""
     config = ROOT / "pooler-north.ini"
     good, include = config.read_text(), f"%include {shop.pooler.file}"
-    for line, cause in ((f"shop = dbname=postgres host={shop.east.host}", "%include"), (f"* = host={shop.east.host}\n{include}", "its database *")):
+    for line, cause in ((f"shop = dbname=postgres host={shop.east.host}", "%include"), (f"* = host={shop.east.host}\n{include}", "its database *"), (f"mail = hots=1\n{include}", "a change")):
         config.write_text(edit(good, {include: line}))
         refused = attempt(*shop.cluster.command, "service", "move", "shop", "--to", "west", "--wait")
         assert refused.returncode and cause in refused.stdout + refused.stderr, refused
         shop.cluster.await_problem("shop", cause)
         config.write_text(good)
         shop.await_whole()
+    shop.world.stall("west", shop.west.port, ["north"])
+    shop.cluster.await_problem("shop", "could not follow a move: its host does not reach")
+    shop.world.unstall()
     shop.second.tell("DISABLE shop")
     shop.cluster.await_problem("shop", "paused or disabled shop")
     shop.second.tell("ENABLE shop")

@@ -13,7 +13,7 @@ use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 
 use self::console::{Console, Database, Dead};
 use self::record::Record;
@@ -38,7 +38,7 @@ struct Blocked(String);
 pub(crate) fn perform(verb: &str, values: &Values) -> Outputs {
     let result = match verb {
         "hold" => hold(values).map(|is_held| Vec::from_iter(is_held.then(|| ("held", String::new())))),
-        "point" => point(values).and_then(|outputs| proof::check(values).map(|()| outputs)),
+        "point" => point(values),
         "expire" => expire(values).map(|()| Outputs::new()),
         "expect" => follower::start(values).map(|()| Outputs::new()),
         "follow" => follower::follow(values).map(|()| Outputs::new()),
@@ -91,6 +91,7 @@ fn hold(values: &Values) -> Result<bool> {
     let mut record = Record::lock(values)?;
     if record.hold != values.get("hold") {
         proof::check(values)?;
+        proof::reload(values, &console, &mut record)?;
         let replicated = console.replicated_databases()?;
         let may_hold = |one: &Database| {
             !one.has_sessions
@@ -99,6 +100,7 @@ fn hold(values: &Values) -> Result<bool> {
         };
         let own = Vec::from_iter(console.databases(&names)?.into_iter().filter(may_hold).map(|one| one.name));
         values.get("hold").clone_into(&mut record.hold);
+        record.follower = Some(start_timer(values, "follow")?);
         begin_hold(values, &mut record, own)?;
     }
     Ok(record.timer.is_some() && console.pause(&record.held)?)
@@ -128,7 +130,7 @@ fn release(console: &Console<'_>, record: &mut Record) -> Result<()> {
         if !record.disabled.is_empty() {
             console.end_logins()?;
         }
-        record.timer = None;
+        (record.timer, record.changed_ms) = (None, follower::boot_ms());
         let (held, disabled) = (std::mem::take(&mut record.held), std::mem::take(&mut record.disabled));
         for database in console.databases(&Vec::from_iter(held))? {
             if disabled.contains(&database.name) {
@@ -160,15 +162,19 @@ fn point(values: &Values) -> Result<Outputs> {
     let names = included::point(values);
     let console = Console::enter(values)?;
     let mut record = Record::lock(values)?;
-    let switched_ms = record
-        .switched_ms
-        .take()
-        .filter(|_| values.primary().is_ok_and(|own| own.to_string() == record.server));
+    let changed_ms = record.changed_ms;
     record.follower = None;
-    lead(values, &console, &mut record, names)?;
-    Ok(Vec::from_iter(
-        switched_ms.map(|ms| ("switched-ms-ago", follower::boot_ms().saturating_sub(ms).to_string())),
-    ))
+    let names = lead(values, &console, &mut record, names)?;
+    // Its clients are only just arriving.
+    if record.changed_ms != changed_ms && !record.fails_reload {
+        return Ok(Outputs::new());
+    } else if record.fails_reload {
+        proof::reload(values, &console, &mut record)?;
+    }
+    drop(record);
+    proof::check_clients(values, &console, &names)?;
+    proof::check(values)?;
+    Ok(vec![("changed-ms-ago", follower::boot_ms().saturating_sub(changed_ms).to_string())])
 }
 
 /// The file has been changed first, so that a pooler which is down starts with the right address.
@@ -177,11 +183,17 @@ fn lead(
     console: &Console<'_>,
     record: &mut Record,
     names: Result<Vec<String>>,
-) -> Result<()> {
-    record.server = values.primary()?.to_string();
+) -> Result<Vec<String>> {
+    let server = values.primary()?.to_string();
+    if record.server != server {
+        // The first order finds most poolers in line.
+        record.changed_ms = if record.server.is_empty() { 0 } else { follower::boot_ms() };
+        record.server = server;
+    }
     let pointed = names.and_then(|names| redirect(values, console, record, &names).map(|()| names));
-    console.retry_logins(&release(console, record).and(pointed)?)?;
-    console.restore_settings()
+    let names = release(console, record).and(pointed)?;
+    console.retry_logins(&names)?;
+    console.restore_settings().map(|()| names)
 }
 
 fn redirect(values: &Values, console: &Console<'_>, record: &mut Record, names: &[String]) -> Result<()> {
@@ -210,10 +222,7 @@ fn redirect(values: &Values, console: &Console<'_>, record: &mut Record, names: 
     if stray(&databases).is_some() {
         console.ask("RELOAD")?;
         if let Some(name) = stray(&console.databases(names)?) {
-            bail!(
-                "PgBouncer does not take {name} from {0}; end its section [databases] with `%include {0}`, and read its log",
-                values.get("file")
-            );
+            return Err(proof::ignores(values, name));
         }
     }
     let foreign = Vec::from_iter(

@@ -2,6 +2,7 @@
 
 use std::fs::{self, DirBuilder, File, Permissions};
 use std::io::{self, ErrorKind, Read, Write};
+use std::os::fd::AsRawFd;
 use std::os::unix::fs::{
     DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt, PermissionsExt, lchown, symlink,
 };
@@ -51,10 +52,9 @@ pub(crate) fn is_same(one: &Path, other: &Path) -> bool {
     one == other || identity(one).is_some_and(|one| Some(one) == identity(other))
 }
 
-/// Whether an open file is the one with this path.
-pub(crate) fn is_open_as(open: &File, path: &Path) -> bool {
-    let identity = |found: fs::Metadata| (found.dev(), found.ino());
-    open.metadata().ok().map(identity).is_some_and(|own| fs::metadata(path).ok().map(identity) == Some(own))
+/// A path that leads to an open file.
+pub(crate) fn path_of(open: &File) -> PathBuf {
+    format!("/proc/self/fd/{}", open.as_raw_fd()).into()
 }
 
 pub(crate) fn sync(path: &Path) -> Result<()> {

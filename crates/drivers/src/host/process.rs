@@ -2,7 +2,6 @@
 
 use std::fs::{self, File};
 use std::io::Read;
-use std::os::fd::AsRawFd;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
@@ -11,16 +10,12 @@ use rustix::param::clock_ticks_per_second;
 use rustix::process::{Pid, Signal, kill_process};
 use rustix::time::{ClockId, clock_gettime};
 
-use super::files;
+use super::files::{self, path_of};
 use super::owner::as_agent;
 
 /// It may end at any time, and then has no properties.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Process(pub(crate) i32);
-
-fn path_of(open: &File) -> PathBuf {
-    format!("/proc/self/fd/{}", open.as_raw_fd()).into()
-}
 
 impl Process {
     pub(crate) fn all() -> impl Iterator<Item = Process> {

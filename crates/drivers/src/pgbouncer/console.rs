@@ -26,13 +26,14 @@ const LOGIN_TIMEOUT: Duration = Duration::from_secs(1);
 /// Settings that Baton lowers for a moment. The odd values show that a verb was killed in that moment.
 const SHORT_RETRY: (&str, &str) = ("server_login_retry", "0.101");
 const SHORT_LOGIN: (&str, &str) = ("client_login_timeout", "1.001");
+const STARVED_S: u64 = 2;
 /// PgBouncer checks its timeouts three times a second.
 const SETTING_DELAY: Duration = Duration::from_millis(500);
 
-/// The pooler does not run, or hangs.
+/// The pooler does not run, or serves no client.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-pub(super) struct Dead(String);
+pub(super) struct Dead(pub(super) String);
 
 pub(super) struct Console<'a> {
     pub(super) socket: &'a str,
@@ -51,6 +52,8 @@ pub(super) struct Database {
     pub(super) is_connected: bool,
     /// Clients wait in a pool that opens no connection.
     is_stalled: bool,
+    /// Clients have waited for seconds, and none of its pools has a connection.
+    pub(super) is_starved: bool,
 }
 
 impl<'a> Console<'a> {
@@ -198,6 +201,10 @@ impl<'a> Console<'a> {
                 is_disabled: row.get("disabled") == "1",
                 has_sessions: own.is_empty() && mode == "session" || own.iter().any(is_session),
                 is_connected: own.iter().any(is_connected),
+                is_starved: !own.iter().any(is_connected)
+                    && own
+                        .iter()
+                        .any(|pool| pool.number("maxwait").is_ok_and(|seconds| seconds >= STARVED_S)),
                 is_stalled: own.iter().any(|pool| {
                     pool.get("cl_waiting") != "0" && pool.get("sv_login") == "0" && !is_connected(pool)
                 }),

@@ -1,4 +1,4 @@
-//! Leads a pooler to the primary while no order comes after the notice of a promotion.
+//! Leads a pooler to the primary while no order comes after a hold, or the notice of a promotion.
 
 use std::time::Duration;
 
@@ -48,7 +48,6 @@ pub(super) fn follow(values: &Values) -> Result<()> {
         // An order may have come during the look.
         let Some(mut record) = own()? else { return Ok(true) };
         let values = values.with_primary(&next);
-        record.switched_ms = Some(boot_ms());
         lead(&values, &console, &mut record, as_agent(|| included::point(&values)))?;
         anyhow::Ok(false)
     };

@@ -10,6 +10,8 @@ use crate::host::files;
 use crate::host::owner::as_owner_of;
 
 const MAX_BYTES: u64 = 1 << 20;
+/// Begins the name of a database that exists only for a moment.
+pub(super) const TRIAL_PREFIX: &str = "baton_trial_";
 
 fn load(path: &Path) -> Result<String> {
     let found = fs::symlink_metadata(path).with_context(|| {
@@ -20,7 +22,7 @@ fn load(path: &Path) -> Result<String> {
     })?;
     ensure!(
         found.is_file() && found.len() <= MAX_BYTES,
-        "{} is a link, or no file of up to 1 MiB",
+        "{} is a link, or no file of up to 1 MiB; give the pooler's `file` the path of the file itself",
         path.display()
     );
     fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))
@@ -34,10 +36,16 @@ pub(super) fn read(values: &Values) -> Result<Vec<String>> {
 
 /// The same, once all lines name the primary.
 pub(super) fn point(values: &Values) -> Result<Vec<String>> {
+    write(values, "")
+}
+
+/// The same with a further line.
+pub(super) fn write(values: &Values, further: &str) -> Result<Vec<String>> {
     let path = Path::new(values.get("file"));
     let (old, directory) = (load(path)?, path.with_file_name(""));
     let (names, new) =
         rewrite(&old, &values.primary()?).with_context(|| format!("cannot use {}", path.display()))?;
+    let new = new + further;
     // Also without a change, so that a person learns of it before a move.
     ensure!(files::is_writable(&directory), "the agent cannot write to {}", directory.display());
     if new != old {
@@ -52,7 +60,9 @@ pub(super) fn point(values: &Values) -> Result<Vec<String>> {
 fn rewrite(text: &str, Address { host, port }: &Address) -> Result<(Vec<String>, String)> {
     let (mut names, mut new) = (Vec::new(), String::new());
     for (number, line) in (1..).zip(text.trim_start_matches('\u{feff}').lines().map(str::trim)) {
-        if line.is_empty() || line.starts_with([';', '#']) || line == "[databases]" {
+        if line.starts_with(TRIAL_PREFIX) {
+            continue;
+        } else if line.is_empty() || line.starts_with([';', '#']) || line == "[databases]" {
             new += &format!("{line}\n");
             continue;
         }

@@ -33,8 +33,10 @@ pub(super) struct Record {
     pub(super) server: String,
     /// The process that leads the pooler to the primary until the next order.
     pub(super) follower: Option<u32>,
-    /// When that last changed the server, since the boot.
-    pub(super) switched_ms: Option<u64>,
+    /// When clients were last sent to another server or released, since the boot.
+    pub(super) changed_ms: u64,
+    /// The pooler did not take Baton's file at the last trial.
+    pub(super) fails_reload: bool,
     /// When the primary began to serve, as of the last order. Empty if that was not known.
     pub(super) since: String,
     #[serde(skip)]

@@ -74,6 +74,8 @@ pub(super) struct Definition {
 
 #[derive(Default)]
 pub(crate) struct Settings {
+    /// As the pooler names them.
+    pub(super) files: Vec<PathBuf>,
     section: String,
     databases: Vec<Definition>,
     /// Those of the section `pgbouncer`.
@@ -113,6 +115,11 @@ impl Settings {
         )
     }
 
+    /// Whether it should listen on TCP.
+    pub(super) fn has_address(&self) -> bool {
+        !self.own.get("listen_addr").is_empty()
+    }
+
     /// The lines that count: the last one for each name.
     pub(super) fn definitions(&self) -> Vec<&Definition> {
         let by_name = BTreeMap::from_iter(self.databases.iter().map(|one| (&one.name, one)));
@@ -131,6 +138,7 @@ impl Settings {
 
     fn include(&mut self, file: &Path, read: &dyn Fn(&Path) -> Option<String>, depth: usize) -> Option<()> {
         let text = read(file).filter(|_| depth <= MAX_DEPTH)?;
+        self.files.push(file.to_owned());
         for line in text
             .trim_start_matches('\u{feff}')
             .lines()

@@ -8,7 +8,7 @@ use baton_engine::managed::{EntryPoint, Observation, Standing};
 use baton_engine::services::ManagedService;
 use baton_engine::{Command, Stamp, State};
 use baton_pilot::{PoolerOrder, Sighting, pooler_order};
-use baton_plan::managed::{ManagedSide, PROVES, Pooler};
+use baton_plan::managed::{Job, ManagedSide, PROVES, Pooler};
 use baton_plan::plan::{self, Probe};
 use baton_plan::reference::Template;
 use futures::future::join_all;
@@ -86,18 +86,19 @@ impl Round<'_> {
             }
             None
         };
-        if let PoolerOrder::Expect(_) = order {
-            // The host of a pooler may lack the password.
-            if let Ok(Some(Err(_))) = timeout(ANSWER_TIMEOUT, ask(true)).await {
-                let _ = timeout(ANSWER_TIMEOUT, ask(false)).await;
+        // The other orders start a timer that logs in. The host of a pooler may lack the password.
+        let has_login = !matches!(order, PoolerOrder::Point { .. });
+        let answer = timeout(ANSWER_TIMEOUT, async {
+            match ask(has_login).await {
+                Some(Err(_)) if has_login => ask(false).await,
+                said => said,
             }
+        });
+        let said = answer.await.transpose()?.unwrap_or_else(|_| Err(SILENCE.to_owned()));
+        if let PoolerOrder::Expect(_) = order {
             sleep_while(RECHECK_INTERVAL, is_current).await;
             return Some(());
         }
-        let said = timeout(ANSWER_TIMEOUT, ask(false))
-            .await
-            .transpose()?
-            .unwrap_or_else(|_| Err(SILENCE.to_owned()));
         let seen = self.observe(said, |service, said| Sighting::of_pooler(service, &order, said)).await?;
         match seen.standing {
             Standing::Draining(_) => sleep(CHECK_INTERVAL).await,
@@ -217,6 +218,9 @@ fn pooler_query(
     };
     let (primary, sides) = (service.file.side(region)?, &service.file.sides);
     let address = |side: &ManagedSide| format!("{}:{}", side.value("host"), side.value("port"));
+    let goal = service.record.tasks.values().find(|task| task.job == Job::Move && task.from == region);
+    let successor =
+        goal.map(|task| task.side.as_str()).or_else(|| service.likely_successor(|own| !service.follows(own)));
     let local = sides.iter().find(|side| side.agent == pooler.agent);
     let of_primary =
         ["accept", "client-user", "database", "tls"].map(|name| (name, primary.value(name).to_owned()));
@@ -228,6 +232,10 @@ fn pooler_query(
         ("primary-host", primary.value("host").to_owned()),
         ("primary-port", primary.value("port").to_owned()),
         ("servers", Vec::from_iter(sides.iter().map(address)).join(",")),
+        (
+            "successor",
+            successor.and_then(|region| service.file.side(region)).map(address).unwrap_or_default(),
+        ),
         ("local-server", local.map(address).unwrap_or_default()),
         (detail.0, detail.1.map(|ms| ms.to_string()).unwrap_or_default()),
     ];

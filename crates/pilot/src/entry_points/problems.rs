@@ -50,7 +50,9 @@ fn next<'a>(facts: &Facts<'a>, (entry_point, seen): &(EntryPoint, Observation)) 
 
 /// Why no client arrives, although the primary may serve.
 pub(crate) fn cause(facts: &Facts<'_>) -> String {
-    format!("no entry point leads to {}", facts.primary)
+    let first = facts.service.entry_points().into_iter().next();
+    let detail = first.map(|(own, seen)| format!("; {own} {}", describe_entry_point(&facts.service, &seen)));
+    format!("no entry point leads to {}{}", facts.primary, detail.unwrap_or_default())
 }
 
 /// The problem of a service whose entry points all lead elsewhere.
@@ -58,15 +60,10 @@ pub(crate) fn outage(facts: &Facts<'_>) -> Option<Concern> {
     let since_ms = barred_since_ms(facts)?;
     let first = facts.service.entry_points().into_iter().next()?;
     let state = format_outage(facts.service.name, true, &cause(facts));
-    let detail = format!("{} {}", first.0, describe_entry_point(&facts.service, &first.1));
     let failure = last_failure(facts, Job::Route, facts.primary).map(|why| format!(". {why}"));
     let needs_person =
         facts.now_ms >= since_ms + PATIENCE_MS || keeps_failing(facts, Job::Route, facts.primary);
-    Some(concern(
-        needs_person,
-        format!("{state}; {detail}{}", failure.unwrap_or_default()),
-        next(facts, &first),
-    ))
+    Some(concern(needs_person, format!("{state}{}", failure.unwrap_or_default()), next(facts, &first)))
 }
 
 /// One problem for each entry point that has a flaw, or does not lead to the primary. `outage` has named the first.
@@ -80,7 +77,9 @@ pub(crate) fn concerns(facts: &Facts<'_>) -> Vec<Concern> {
     all.map(|one| {
         let text =
             format!("for {}, {} {}", facts.service.name, one.0, describe_entry_point(&facts.service, &one.1));
-        concern(false, text, next(facts, &one))
+        // The reason of one that lives has its remedy.
+        let is_stuck = matches!(one.1.standing, Standing::Stuck(_));
+        concern(false, text, if is_stuck { Next::Show(facts.service.name) } else { next(facts, &one) })
     })
     .collect()
 }

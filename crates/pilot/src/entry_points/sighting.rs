@@ -63,7 +63,7 @@ impl Sighting {
                     (Some(Target::Side(region.clone())), Standing::Obedient)
                 }
             };
-            let ago_ms = said.get("switched-ms-ago").and_then(|ms| ms.parse().ok()).unwrap_or(0);
+            let ago_ms = said.get("changed-ms-ago").and_then(|ms| ms.parse().ok()).unwrap_or(0);
             return Sighting { target: side, ago_ms, standing, ..Sighting::default() };
         };
         let target = said.get("target").and_then(|server| target_of(find_side(service, server)));
@@ -139,6 +139,8 @@ impl Sighting {
         };
         let since_ms = match (&target, self.is_split) == (&earlier.target, earlier.is_split) {
             true => earlier.since_ms,
+            // A pooler that was dead has led to its server for longer than it has served.
+            false if earlier.target == Target::Nowhere => now_ms + earlier.ttl_ms,
             false => now_ms.saturating_sub(self.ago_ms) + earlier.ttl_ms,
         };
         let ttl_ms = self.ttl_ms.unwrap_or(earlier.ttl_ms);

@@ -142,7 +142,9 @@ impl State {
         let mode = mode.unwrap_or(if is_planned { Mode::Graceful } else { Mode::Ungraceful });
         let is_chosen = mode == Mode::Graceful && acceptance.is_none();
         if let Some(why) = service.stranding(to).filter(|_| is_chosen) {
-            return Err(format!("{why}. Correct that first; `--mode ungraceful` would move without it"));
+            return Err(format!(
+                "{why}. Correct that first; `--mode ungraceful` would leave its clients behind"
+            ));
         }
         match service.obstacle_despite(to, acceptance) {
             // The run starts the side, or stops the primary, or waits for a moment.
