@@ -173,11 +173,15 @@ pub(super) fn route<'a>(facts: &Facts<'a>) -> Verdict<'a> {
     let is_seen = facts.service.file.locate.is_none()
         || facts.service.record.entry_points.contains_key(&EntryPoint::Route);
     let is_needed = facts.is_sound() && !facts.is_routed() && is_seen;
+    // A run for an earlier primary would lead clients back there, or hang until its side needs the next one.
+    let obsolete = facts.service.record.tasks.iter().filter(|(id, task)| {
+        task.job == Job::Route && task.side != facts.primary && facts.state.goes_on(id)
+    });
+    let mut orders = Vec::from_iter(obsolete.map(|(id, _)| Order::Cancel(id.clone())));
     if is_needed && facts.is_due(Job::Route, facts.primary) {
-        run(facts, Job::Route, facts.primary, Why::Unrouted)
-    } else {
-        Pass
+        orders.push(Order::Run(Job::Route, facts.primary.into()));
     }
+    if orders.is_empty() { Pass } else { Verdict::Act(orders, Why::Unrouted) }
 }
 
 /// Commits wait for the copies that follow. One that is gone would keep a failover from proving that it loses nothing.
