@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 
 use baton_engine::managed::{Observation, Standing, Target};
 use baton_engine::services::ManagedService;
+use baton_plan::duration;
 use baton_plan::managed::ManagedSide;
 
 use super::PoolerOrder;
 
-const MAX_TTL_S: u64 = 604_800;
+const MAX_TTL_MS: u64 = 604_800_000;
 const MAX_TEXT_CHARS: usize = 400;
 /// An agent notices after this time that a balancer has stopped asking.
 const BALANCER_SILENCE_MS: u64 = 2000;
@@ -84,6 +85,16 @@ impl Sighting {
             );
         };
         let words = Vec::from_iter(list.split([',', ' ', '\n']).filter(|word| !word.is_empty()));
+        let ttl_ms = match said.get("ttl").map_or("", |text| text.trim()) {
+            "" => Ok(0),
+            text => text.parse::<u32>().map(|seconds| u64::from(seconds) * 1000).or(duration::parse(text)),
+        };
+        let Ok(ttl_ms) = ttl_ms else {
+            return Sighting::failed("the `ttl` of `locate` is neither a number of seconds nor a duration");
+        };
+        if list.contains(|sign: char| !sign.is_alphanumeric() && !"._-:/[]\", \n".contains(sign)) {
+            return Sighting::failed(&format!("the `target` of `locate` is no address: {list}"));
+        }
         let sides = Vec::from_iter(words.iter().map(|word| find_side(service, word)));
         let side = sides.iter().copied().flatten().min_by_key(|region| service.primary() != Some(region));
         let is_split = sides.iter().any(|other| *other != side);
@@ -97,14 +108,13 @@ impl Sighting {
             }
             _ => Standing::Obedient,
         };
-        let ttl_s = said.get("ttl").and_then(|text| text.trim().parse().ok()).unwrap_or(0);
         // Baton looks at once after its own change.
         let ago_ms = if side == service.primary() { 0 } else { service.file.interval_ms / 2 };
         Sighting {
             target: target_of(side),
             is_split,
             ago_ms,
-            ttl_ms: Some(MAX_TTL_S.min(ttl_s) * 1000),
+            ttl_ms: Some(MAX_TTL_MS.min(ttl_ms)),
             standing,
         }
     }
