@@ -73,13 +73,19 @@ pub(crate) fn concerns(facts: &Facts<'_>) -> Vec<Concern> {
         seen.standing.flaw().is_some() || !is_there && facts.moving().is_none()
     };
     let named = usize::from(barred_since_ms(facts).is_some());
+    let is_lost = |(one, _): &(EntryPoint, Observation)| {
+        let agent = one.agent().and_then(|name| facts.state.agents.by_name.get(name));
+        agent.is_some_and(|agent| !agent.live)
+    };
+    // Nothing else would tell a person that the hosts of all entry points are gone.
+    let needs_person = facts.service.entry_points().iter().all(is_lost);
     let all = facts.service.entry_points().into_iter().skip(named).filter(|(_, seen)| is_out_of_line(seen));
     all.map(|one| {
         let text =
             format!("for {}, {} {}", facts.service.name, one.0, describe_entry_point(&facts.service, &one.1));
         // The reason of one that lives has its remedy.
         let is_stuck = matches!(one.1.standing, Standing::Stuck(_));
-        concern(false, text, if is_stuck { Next::Show(facts.service.name) } else { next(facts, &one) })
+        concern(needs_person, text, if is_stuck { Next::Show(facts.service.name) } else { next(facts, &one) })
     })
     .collect()
 }
