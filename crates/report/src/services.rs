@@ -109,6 +109,10 @@ pub fn describe_side(service: &Service, region: &str) -> Option<(Duty, String)> 
         return Some((duty, word.to_owned()));
     };
     let role = if is_silent && side.role == "unknown" { "silent" } else { &side.role };
+    let is_barred = service.health() == Health::Down
+        && !service.entry_points.is_empty()
+        && service.entry_points.iter().all(|one| one.leads_to.as_ref() != Some(&side.region))
+        && service.canary.iter().all(|one| one.failure.is_none());
     Some(match side.share {
         Some(0) if side.sick => (Duty::Fails, "sick, drained".to_owned()),
         Some(0) => (Duty::StandsBy, "drained".to_owned()),
@@ -116,6 +120,9 @@ pub fn describe_side(service: &Service, region: &str) -> Option<(Duty, String)> 
         Some(100) => (Duty::Serves, "active".to_owned()),
         Some(share) => (Duty::Serves, format!("{share} % of its share")),
         None if side.primary && role == "standby" => (Duty::Fails, "runs as a standby".to_owned()),
+        None if side.primary && role == "primary" && is_barred => {
+            (Duty::StandsBy, "primary, no clients".to_owned())
+        }
         None if side.primary && service.health() == Health::Down => (Duty::Fails, "primary, down".to_owned()),
         None if side.primary && may_be_down(service) => (Duty::Fails, "primary, unknown".to_owned()),
         // The health of a paused service does not say whether it serves.
@@ -126,6 +133,7 @@ pub fn describe_side(service: &Service, region: &str) -> Option<(Duty, String)> 
         None if side.follows => (Duty::StandsBy, "copy".to_owned()),
         None if role == "standby" && may_be_down(service) => (Duty::StandsBy, "copy".to_owned()),
         None if role == "stopped" && side.open.is_none() => (Duty::StandsBy, "spare".to_owned()),
+        None if role == "primary" && side.open.is_none() => (Duty::StandsBy, "spare, running".to_owned()),
         None if role == "standby" => (Duty::Fails, "not following".to_owned()),
         None if role == "primary" => (Duty::Fails, "runs as a primary".to_owned()),
         None => (Duty::Fails, role.to_owned()),

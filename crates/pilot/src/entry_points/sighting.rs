@@ -110,13 +110,7 @@ impl Sighting {
         };
         // Baton looks at once after its own change.
         let ago_ms = if side == service.primary() { 0 } else { service.file.interval_ms / 2 };
-        Sighting {
-            target: target_of(side),
-            is_split,
-            ago_ms,
-            ttl_ms: Some(MAX_TTL_MS.min(ttl_ms)),
-            standing,
-        }
+        Sighting { target: target_of(side), is_split, ago_ms, ttl_ms: Some(MAX_TTL_MS.min(ttl_ms)), standing }
     }
 
     /// The sides about which a balancer asks, each with whether it gets clients.

@@ -174,9 +174,10 @@ pub(super) fn route<'a>(facts: &Facts<'a>) -> Verdict<'a> {
         || facts.service.record.entry_points.contains_key(&EntryPoint::Route);
     let is_needed = facts.is_sound() && !facts.is_routed() && is_seen;
     // A run for an earlier primary would lead clients back there, or hang until its side needs the next one.
-    let obsolete = facts.service.record.tasks.iter().filter(|(id, task)| {
-        task.job == Job::Route && task.side != facts.primary && facts.state.goes_on(id)
-    });
+    let obsolete =
+        facts.service.record.tasks.iter().filter(|(id, task)| {
+            task.job == Job::Route && task.side != facts.primary && facts.state.goes_on(id)
+        });
     let mut orders = Vec::from_iter(obsolete.map(|(id, _)| Order::Cancel(id.clone())));
     if is_needed && facts.is_due(Job::Route, facts.primary) {
         orders.push(Order::Run(Job::Route, facts.primary.into()));

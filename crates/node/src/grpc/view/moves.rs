@@ -1,5 +1,7 @@
 //! Moves of services for people and programs.
 
+use std::collections::BTreeSet;
+
 use baton_api as api;
 use baton_engine::command::{Mode, MoveResult, ServiceMove};
 use baton_engine::run::{Run, Status};
@@ -91,11 +93,16 @@ fn stray_clients(state: &State, one: &ServiceMove) -> Option<(bool, String)> {
 pub(crate) fn warnings(state: &State, moves: &[ServiceMove]) -> Vec<String> {
     let mut all = state.describe_splits(moves);
     let going = moves.iter().filter(|one| matches!(one.result, MoveResult::Planned | MoveResult::Run(_)));
-    for service in going.filter_map(|one| state.managed(&one.service, state.stamp)) {
+    let going = BTreeSet::from_iter(going.map(|one| &one.service));
+    let beside = state.automations.services().filter(|one| {
+        one.managed.as_ref().and_then(|file| file.beside.as_ref()).is_some_and(|other| going.contains(other))
+    });
+    let names = BTreeSet::from_iter(going.iter().copied().chain(beside.map(|one| &one.about.name)));
+    for service in names.into_iter().filter_map(|name| state.managed(name, state.stamp)) {
         let flawed = service.entry_points().into_iter().filter(|(_, seen)| seen.standing.flaw().is_some());
         all.extend(flawed.map(|(entry_point, _)| {
             format!(
-                "{entry_point} does not follow this move, so its clients may fail; see `baton status {}`",
+                "{entry_point} may not follow this move, so its clients may fail; see `baton status {}`",
                 service.name
             )
         }));
