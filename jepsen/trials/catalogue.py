@@ -3,6 +3,7 @@
 from lab.world import World
 from trials import (
     clients,
+    clouds,
     copies,
     distance,
     drills,
@@ -18,6 +19,7 @@ from trials import (
     managed,
     mysql,
     mysql_example,
+    names,
     own_failover,
     patroni,
     postgres,
@@ -32,6 +34,7 @@ from trials import (
     sentinel,
     setup,
     sides,
+    stack,
     stewardship,
     takeover,
     traffic,
@@ -39,7 +42,7 @@ from trials import (
 )
 from trials.trial import Trial
 
-MODULES = [managed, postgres, rebuilds, stewardship, sides, redis, mysql, rescue, fallbacks, distance, upgrade, joined_upgrade, traffic, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, setup, takeover, routine, routing, entry_points, sentinel, keepers, mysql_example, patroni, copies, losses, readiness, faults, predictions]
+MODULES = [managed, postgres, rebuilds, stewardship, sides, redis, mysql, rescue, fallbacks, distance, upgrade, joined_upgrade, traffic, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, setup, takeover, routine, routing, entry_points, names, stack, clouds, sentinel, keepers, mysql_example, patroni, copies, losses, readiness, faults, predictions]
 TRIALS: dict[str, Trial] = {name: trial for module in MODULES for name, trial in module.group.trials.items()}
 
 

@@ -1,4 +1,4 @@
-"""Runs a Kubernetes control plane in the working directory, and stands in for its only node. The argument is the folder of the programs.
+"""Runs a Kubernetes control plane in the working directory, and stands in for its only node. The arguments are the folder of the programs, and optionally a loopback address.
 
 The node runs no containers. It reports a pod as ready once its claims are bound, and removes a deleted pod. It does neither while
 the file `hold` exists. The ports are fixed, so this needs a network namespace of its own.
@@ -13,7 +13,8 @@ import urllib.request
 from pathlib import Path
 from typing import Any
 
-SERVER = "https://127.0.0.1:6443"
+HOST = "".join(sys.argv[2:]) or "127.0.0.1"
+SERVER = f"https://{HOST}:6443"
 
 
 def start(program: str, flags: str) -> subprocess.Popen[bytes]:
@@ -49,7 +50,7 @@ def advance(pod: Any) -> None:
         call("PATCH", f"{path}/status", {"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}})
 
 
-certify = "openssl req -x509 -newkey rsa:2048 -nodes -keyout key.pem -out cert.pem -subj /CN=test -addext subjectAltName=IP:127.0.0.1"
+certify = f"openssl req -x509 -newkey rsa:2048 -nodes -keyout key.pem -out cert.pem -subj /CN=test -addext subjectAltName=IP:{HOST}"
 subprocess.run(certify.split(), check=True)
 https = urllib.request.HTTPSHandler(context=ssl.create_default_context(cafile="cert.pem"))
 client = urllib.request.build_opener(urllib.request.ProxyHandler({}), https)
@@ -62,9 +63,9 @@ Path("kubeconfig").write_text(json.dumps({
     "contexts": [{"name": name, "context": {"cluster": name, "user": name}} for name, _, _ in contexts],
 }))
 
-start("etcd", "--data-dir=etcd")
-wait_for("", start(f"{sys.argv[1]}/kube-apiserver", """
-    --etcd-servers=http://127.0.0.1:2379 --bind-address=127.0.0.1 --advertise-address=127.0.0.1 --endpoint-reconciler-type=none
+start("etcd", f"--data-dir=etcd --listen-client-urls=http://{HOST}:2379 --advertise-client-urls=http://{HOST}:2379 --listen-peer-urls=http://{HOST}:2380")
+wait_for("", start(f"{sys.argv[1]}/kube-apiserver", f"""
+    --etcd-servers=http://{HOST}:2379 --bind-address={HOST} --advertise-address={HOST} --endpoint-reconciler-type=none
     --tls-cert-file=cert.pem --tls-private-key-file=key.pem --authorization-mode=RBAC --token-auth-file=tokens
     --service-account-issuer=https://test --service-account-key-file=key.pem --service-account-signing-key-file=key.pem"""))
 wait_for("serviceaccounts/default", start(f"{sys.argv[1]}/kube-controller-manager", """
