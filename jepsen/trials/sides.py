@@ -6,9 +6,9 @@ from pathlib import Path
 
 from lab.client import Client
 from lab.cluster import Cluster
-from lab.postgres import NEEDS, TABLE, Postgres, make_folder, managed_spec
-from lab.system import Failure, Json, wait_for
-from lab.world import PROGRAMS, REGIONS, ROOT, World, install
+from lab.postgres import BIN, NEEDS, TABLE, Postgres, make_folder, managed_spec
+from lab.system import Failure, Json, run, wait_for
+from lab.world import ADDRESS, PROGRAMS, REGIONS, ROOT, World, install
 from trials.managed import ARCHIVE
 from trials.trial import Group, Suite
 
@@ -252,3 +252,17 @@ def rescued_from_a_replica(shop: Shop) -> None:
     shop.world.power_off("east")
     shop.await_copies("west", "north")
     assert rows <= shop.servers["west"].rows()
+
+
+@group.trial()
+def slot_of_a_former_server(shop: Shop) -> None:
+    shop.keep(*REGIONS)
+    shop.apply("east", "west")
+    shop.await_whole("east", "west")
+    receiver = [BIN / "pg_receivewal", "-h", ADDRESS["east"], "-U", "postgres", "--slot=baton_north", "-D", make_folder(ROOT / "former")]
+    run(*receiver, "--create-slot")
+    shop.world.spawn("former", "outside", *receiver)
+    shop.apply(*REGIONS)
+    wait_for("its address", lambda: f"the server at {ADDRESS['outside']} uses" in shop.cluster.baton("status", check=False))
+    shop.world.kill("former", "outside")
+    shop.await_whole(*REGIONS)

@@ -39,6 +39,17 @@ pub(super) fn list(session: &Session) -> Result<Vec<Slot>> {
     session.rows(include_str!("sql/slots.sql"))
 }
 
+/// The host that has read from a slot since before this time.
+pub(super) fn reader_address(session: &Session, name: &str, since: &str) -> Result<Option<String>> {
+    let address: String = session.get(&format!(
+        "coalesce((SELECT host(client_addr) FROM pg_replication_slots JOIN pg_stat_replication ON pid = active_pid
+                   WHERE slot_name = {} AND backend_start < {}), '')",
+        literal(name),
+        literal(since)
+    ))?;
+    Ok(Some(address).filter(|address| !address.is_empty()))
+}
+
 /// The slots of a person that a standby or its primary has used, the standby's own first. `present` is its setting.
 pub(super) fn former_names(
     side: &Side,

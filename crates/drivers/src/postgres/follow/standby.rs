@@ -212,10 +212,13 @@ impl<'a> Standby<'a> {
                 own.first().map_or(0, |stream| stream.flushed),
                 began.elapsed().min(self.delay).as_secs(),
             ];
-            progress.report(
-                done.into_iter().fold(0, u64::saturating_add),
-                &self.launcher.explain(&progress, text),
-            );
+            let text = match slots::reader_address(&self.primary.session, &self.slot, &self.since)? {
+                Some(other) if !is_receiving => {
+                    format!("waiting for the slot {}, which the server at {other} uses; stop that", self.slot)
+                }
+                _ => self.launcher.explain(&progress, text),
+            };
+            progress.report(done.into_iter().fold(0, u64::saturating_add), &text);
             Ok(streams || gives_up(progress.still_for())?)
         })?;
         if streams {
