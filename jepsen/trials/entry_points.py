@@ -52,6 +52,16 @@ def behind_haproxy(world: World) -> Way:
     return Way(cluster, lambda: insert("host=127.0.0.1 port=5000"), lambda: world.kill("haproxy", "north"), lambda: world.spawn("haproxy", "north"))
 
 
+def behind_disabled_haproxy(world: World) -> Way:
+    """A person takes the server of west out, and HAProxy goes on asking about it for its readers."""
+
+    def order(*commands: str) -> None:
+        text = ";".join(f"{command} shop/west_{ADDRESS['west']}_5432" for command in commands)
+        run("socat", "-", "/run/haproxy/admin.sock", text=f"{text}\n")
+
+    return behind_haproxy(world)._replace(fail=lambda: order("disable agent", "disable server"), repair=lambda: order("enable agent"))
+
+
 def behind_sentinel(world: World) -> Way:
     def write() -> bool:
         console = ["timeout", "1", redis.BIN / f"{redis.BRAND}-cli", "-e", "-h"]
@@ -141,3 +151,4 @@ for kind, build, needs in (("pooler", behind_pooler, pooler.NEEDS), ("haproxy", 
         if (kind, moment) != ("sentinel", "after"):
             suite = Suite.CI if (kind, moment) in (("haproxy", "before"), ("route", "during")) else Suite.SOAK
             group.add(f"{kind}-{moment}", partial(play, moment), build, suite=suite, needs=needs)
+group.add("haproxy-by-hand", partial(play, "after"), behind_disabled_haproxy, needs=("haproxy", "socat"))

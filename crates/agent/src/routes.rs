@@ -3,6 +3,7 @@
 pub(crate) mod agent_check;
 pub(crate) mod answers;
 pub(crate) mod sentinel;
+mod statistics;
 
 use std::collections::BTreeMap;
 use std::path::Path;

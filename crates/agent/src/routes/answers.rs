@@ -9,6 +9,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
 use super::Routes;
+use super::statistics::{self, Statistics};
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
@@ -66,13 +67,22 @@ pub(crate) fn report(
     tokio::spawn(async move {
         // HAProxy has not asked an agent that has just started.
         sleep(if questions.is_some() { MIN_SILENCE } else { Duration::ZERO }).await;
-        let mut due = Instant::now();
+        let (mut due, mut statistics) = (Instant::now(), Statistics::default());
         while !sender.is_closed() {
             let (now, mut report) = (Instant::now(), Answers::default());
             report.has_balancer = questions.is_some();
             questions.iter().for_each(|questions| questions.describe(&mut report, now));
             if is_sentinel {
                 report.sentinel = primaries(&routes.borrow());
+            }
+            // The last report also differs while it has a fault.
+            if !report.balancer.is_empty() && (now >= due || report != *sender.borrow()) {
+                statistics = statistics.after(&statistics::read().await, now);
+                for (service, asked) in &mut report.balancer {
+                    let mut used = asked.sides.iter().filter(|(_, is_used)| **is_used);
+                    asked.fault =
+                        used.find_map(|(region, _)| statistics.fault(service, region)).unwrap_or_default();
+                }
             }
             if now >= due || report != *sender.borrow() {
                 sender.send_replace(report);

@@ -99,7 +99,7 @@ impl Answers {
             (Some(report), _) => {
                 let asked = report.balancer.get(service.name).cloned().unwrap_or_default();
                 let exists = report.has_balancer && (is_known || asked.is_regular);
-                exists.then(|| Sighting::of_balancer(service, &asked.sides))
+                exists.then(|| Sighting::of_balancer(service, &asked.sides, &asked.fault))
             }
         };
         sighting.map_or(Finding::Absent, Finding::Seen)

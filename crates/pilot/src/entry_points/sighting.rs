@@ -113,8 +113,16 @@ impl Sighting {
         Sighting { target: target_of(side), is_split, ago_ms, ttl_ms: Some(MAX_TTL_MS.min(ttl_ms)), standing }
     }
 
-    /// The sides about which a balancer asks, each with whether it gets clients.
-    pub fn of_balancer(service: &ManagedService<'_>, asked: &BTreeMap<String, bool>) -> Sighting {
+    /// The sides about which a balancer asks, each with whether it should get clients. A `fault` says why it gets none.
+    pub fn of_balancer(
+        service: &ManagedService<'_>,
+        asked: &BTreeMap<String, bool>,
+        fault: &str,
+    ) -> Sighting {
+        if !fault.is_empty() {
+            let (ago_ms, standing) = (BALANCER_SILENCE_MS, Standing::Faulty(shortened(fault)));
+            return Sighting { target: target_of(None), ago_ms, standing, ..Sighting::default() };
+        }
         let mut regions = service.file.sides.iter().map(|side| &side.region);
         let side = regions.clone().find(|region| asked.get(*region) == Some(&true));
         let (ago_ms, standing) =
