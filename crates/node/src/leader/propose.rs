@@ -145,8 +145,11 @@ async fn propose_all(cluster: Cluster, clock: Clock, term: u64, mut waiting: mps
 }
 
 async fn write_and_reply(cluster: &Cluster, batch: Batch, callers: Vec<oneshot::Sender<Proposed>>) {
+    // The fields of a command can have plans, parameters and outputs.
+    let kind =
+        |command: &Command| format!("{command:?}").chars().take_while(char::is_ascii_alphabetic).collect();
     let summary = tracing::enabled!(Level::DEBUG)
-        .then(|| Vec::from_iter(batch.commands.iter().map(|command| format!("{command:?}"))).join("; "));
+        .then(|| Vec::<String>::from_iter(batch.commands.iter().map(kind)).join(", "));
     let began = Instant::now();
     let written = write(cluster, batch).await;
     tracing::debug!(took = ?began.elapsed(), commands = summary, "has written");
