@@ -3,7 +3,7 @@
 mod problems;
 mod sighting;
 
-use baton_engine::managed::{Observation, Role};
+use baton_engine::managed::{EntryPoint, Observation, Role};
 use baton_engine::services::Arrival;
 use baton_engine::{Stamp, State};
 use baton_lease::Ports;
@@ -55,11 +55,14 @@ pub fn pooler_order(state: &State, name: &str, now: Stamp) -> Option<PoolerOrder
 
 /// Whether some entry point may still send clients to a side other than the primary.
 pub(crate) fn has_clients(facts: &Facts<'_>, region: &str) -> bool {
-    let may_send = |seen: &Observation| {
-        let is_remembered = seen.ttl_ms > 0 && facts.now_ms < seen.since_ms + LAST_REQUEST_MS;
-        seen.side() == Some(region) || seen.is_split || is_remembered
+    let may_send = |(entry_point, seen): &(EntryPoint, Observation)| {
+        let is_remembered =
+            seen.ttl_ms.max(seen.remembered_ms) > 0 && facts.now_ms < seen.since_ms + LAST_REQUEST_MS;
+        // A name server that does not answer Baton may still answer clients.
+        let is_uncertain = *entry_point == EntryPoint::Route && seen.standing.flaw().is_some();
+        seen.side() == Some(region) || seen.is_split || is_remembered || is_uncertain
     };
-    !facts.is_routed() || facts.service.entry_points().iter().any(|(_, seen)| may_send(seen))
+    !facts.is_routed() || facts.service.entry_points().iter().any(may_send)
 }
 
 /// Since when no entry point has led to a side that serves, in cluster time.

@@ -67,6 +67,8 @@ pub struct Observation {
     pub since_ms: u64,
     /// For how long clients remember its answer.
     pub ttl_ms: u64,
+    /// Until this cluster time, they may remember an answer that had a longer TTL.
+    pub remembered_ms: u64,
     /// Whether it does what Baton wants.
     pub standing: Standing,
 }

@@ -111,15 +111,22 @@ impl Round<'_> {
     async fn locate(&self) -> Option<()> {
         let basis =
             || self.read(|service| Some((service.record.primary.clone(), service.record.routed.clone())));
-        let before = basis();
+        let (before, began) = (basis(), Instant::now());
         for round in 0_usize.. {
-            let recorded = self.read(|service| Some(service.observation(self.entry_point).standing))?;
+            let recorded = self.read(|service| {
+                service.file.locate.as_ref().map(|_| service.observation(self.entry_point).standing)
+            })?;
             let is_stuck = matches!(recorded, Standing::Stuck(_));
-            let said = self.look(is_stuck || round % PROOF_ROUNDS == 1).await?;
+            let said = self.look(is_stuck || round % PROOF_ROUNDS == 1).await;
             // An answer from before the end of a `route` says nothing about its effect.
             if basis() != before {
                 break;
+            } else if said.is_none() && began.elapsed() < ANSWER_TIMEOUT {
+                // The agents may not have found a new leader yet.
+                sleep(CHECK_INTERVAL).await;
+                continue;
             }
+            let said = said.unwrap_or_else(|| Err("no agent answers".to_owned()));
             let seen = self
                 .observe(said.map_err(|why| format!("`locate` fails: {why}")), Sighting::of_route)
                 .await?;
@@ -129,6 +136,7 @@ impl Round<'_> {
     }
 
     /// The outputs of `locate` on the primary, or else on another side. Each side would run `route`, so all give their proof.
+    /// `None` if no agent answers.
     async fn look(&self, proves: bool) -> Option<Result<BTreeMap<String, String>, String>> {
         let mut queries = self.read(|service| {
             let others = service.record.sides.keys().filter(|region| service.primary() != Some(region));
@@ -142,15 +150,13 @@ impl Round<'_> {
         let ask = async |(agent, query): &(String, Query)| {
             self.term.questions.query(Lane::Service, agent, query).await.ok().map(outputs)
         };
-        let Some((first, others)) = queries.split_first() else {
-            return Some(Err("no agent answers".to_owned()));
-        };
+        let (first, others) = queries.split_first()?;
         let proofs = others.iter().map(async |one| {
             let said = timeout(ANSWER_TIMEOUT, ask(one)).await.ok()??;
             Some(format!("on {}, {}", one.0, said.map_or_else(Some, |mut said| said.remove("problem"))?))
         });
         let (said, problems) = tokio::join!(ask(first), join_all(proofs));
-        let mut said = said.unwrap_or_else(|| Err("no agent answers".to_owned()));
+        let mut said = said?;
         if let (Ok(said), Some(problem)) = (&mut said, problems.into_iter().flatten().next()) {
             said.entry("problem".to_owned()).or_insert(problem);
         }

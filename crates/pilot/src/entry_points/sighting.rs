@@ -149,13 +149,34 @@ impl Sighting {
         let Some(target) = self.target else {
             return Observation { standing: self.standing, ..earlier.clone() };
         };
-        let since_ms = match (&target, self.is_split) == (&earlier.target, earlier.is_split) {
-            true => earlier.since_ms,
-            // A pooler that was dead has led to its server for longer than it has served.
-            false if earlier.target == Target::Nowhere => now_ms + earlier.ttl_ms,
-            false => now_ms.saturating_sub(self.ago_ms) + earlier.ttl_ms,
-        };
+        // A pooler that was dead has led to its server for longer than it has served.
+        let ago_ms = if earlier.target == Target::Nowhere { 0 } else { self.ago_ms };
+        let forgotten_ms = earlier.remembered_ms.max(now_ms.saturating_sub(ago_ms) + earlier.ttl_ms);
+        let is_same = (&target, self.is_split) == (&earlier.target, earlier.is_split);
         let ttl_ms = self.ttl_ms.unwrap_or(earlier.ttl_ms);
-        Observation { target, is_split: self.is_split, since_ms, ttl_ms, standing: self.standing }
+        Observation {
+            target,
+            is_split: self.is_split,
+            since_ms: if is_same { earlier.since_ms } else { forgotten_ms },
+            ttl_ms,
+            remembered_ms: if ttl_ms < earlier.ttl_ms { forgotten_ms } else { earlier.remembered_ms },
+            standing: self.standing,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn clients_remember_an_answer_for_the_ttl_that_it_had() {
+        let see =
+            |side: &str, ttl_s: u64| Sighting { ttl_ms: Some(ttl_s * 1000), ..Sighting::of_sentinel(side) };
+        let long = see("east", 3600).after(&Observation::default(), 0);
+        let lowered = see("east", 5).after(&long, 10_000);
+        assert_eq!(lowered.since_ms, 0);
+        assert_eq!(see("west", 5).after(&lowered, 20_000).since_ms, 3_610_000);
+        assert_eq!(see("west", 5).after(&lowered, 4_000_000).since_ms, 4_005_000);
     }
 }

@@ -68,9 +68,9 @@ impl ManagedService<'_> {
             Some(region) => Target::Side(region.clone()),
             None => Target::Nowhere,
         };
-        let ttl_ms = self.record.entry_points.get(&EntryPoint::Route).map_or(0, |seen| seen.ttl_ms);
-        let since_ms = last_ms.map_or(0, |ms| ms + ttl_ms);
-        Observation { target, since_ms, ttl_ms, standing: Standing::Obedient, is_split: false }
+        let seen = self.record.entry_points.get(&EntryPoint::Route).cloned().unwrap_or_default();
+        let since_ms = last_ms.map_or(0, |ms| ms + seen.ttl_ms).max(seen.since_ms);
+        Observation { target, since_ms, standing: Standing::Obedient, is_split: false, ..seen }
     }
 
     /// Without data, any side that runs can serve.
@@ -107,11 +107,7 @@ impl ManagedService<'_> {
         all.iter().filter(|(_, seen)| seen.side() != Some(to)).find_map(|(entry_point, seen)| {
             let why = match &seen.standing {
                 Standing::Stuck(why) => why,
-                Standing::Unobserved(why)
-                    if !has_follower && entry_point.agent().is_some() && seen.side() == self.primary() =>
-                {
-                    why
-                }
+                Standing::Unobserved(why) if !has_follower && seen.side() == self.primary() => why,
                 _ => return None,
             };
             Some(format!("{entry_point} could not follow: {why}"))

@@ -686,7 +686,14 @@ fn manage_notes(writer: &mut Writer) {
         let agent = writer.state.agents.by_name.keys().next().expect("an agent").clone();
         let (target, standing) =
             (managed::Target::Side("east".into()), managed::Standing::Stuck("why".into()));
-        let seen = managed::Observation { target, is_split: true, since_ms: 5, ttl_ms: 7, standing };
+        let seen = managed::Observation {
+            target,
+            is_split: true,
+            since_ms: 5,
+            ttl_ms: 7,
+            remembered_ms: 9,
+            standing,
+        };
         let entry_point = managed::EntryPoint::Balancer(agent).into();
         let record =
             Command::RecordEntryPoint { service: "notes".into(), entry_point, seen: Some(seen.into()) };
