@@ -5,7 +5,7 @@ from typing import Any
 
 from lab.cluster import Cluster
 from lab.names import KEY_FILE, NAME, NEEDS, SECRET, Visitor, Zone
-from lab.system import attempt, wait_for
+from lab.system import Failure, attempt, wait_for
 from lab.world import ADDRESS, ROOT, World, write_file
 from trials.trial import Group, Suite
 
@@ -28,10 +28,10 @@ class Web:
         self.apply()
         self.await_serving("east")
 
-    def apply(self, spare: str = "stopped", **dns: object) -> None:
+    def apply(self, name: str = "web", spare: str = "stopped", **dns: object) -> None:
         self.cluster.apply(
             "Service",
-            "web",
+            name,
             commands=COMMANDS,
             sides=[{"region": region, "agent": f"{region}-1", "host": ADDRESS[region]} for region in ("east", "west")],
             failover="automatic",
@@ -88,6 +88,12 @@ def changes_by_hand(web: Web) -> None:
     assert "refuses to change" in web.refusal("west")
     web.key.write_text(f"hmac-sha256:baton:{SECRET}\n")
     web.await_serving("east")
+
+    try:
+        web.apply("twin")
+        raise AssertionError("two services have one name")
+    except Failure as error:
+        assert "belongs to service `web`" in str(error), error
 
     web.zone.change("AAAA", "2001:db8::1")
     web.cluster.await_problem("web", "AAAA, which would not move")

@@ -4,12 +4,22 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::Managed;
+
 /// The variable of `route` and `locate` with the [`DnsName`].
 pub const DNS_NAME: &str = "DNS_NAME";
 /// Their variable with the key, if the file has one.
 pub const DNS_KEY: &str = "DNS_KEY";
 /// The parameter of `locate` that is `true` if it should also show that `route` would work.
 pub const PROVES: &str = "proves";
+
+impl Managed {
+    /// Its key `dns`.
+    pub fn dns_name(&self) -> Option<DnsName> {
+        let texts = self.locate.as_ref()?.command.texts();
+        texts.into_iter().find_map(|text| serde_json::from_str(&text.to_string()).ok())
+    }
+}
 
 /// The key `dns` of a service.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -26,7 +26,7 @@ fn has_server(service: &Service, side: &ManagedSide) -> bool {
 }
 
 impl State {
-    /// Refuses a new side whose server another service has.
+    /// Refuses a new side whose server another service has, and a DNS name that it has.
     pub(super) fn require_own_servers(&self, new: &Service) -> Result<(), Rejection> {
         let (name, old) = (&new.about.name, self.service(&new.about.name));
         for side in servers(new).iter().filter(|side| old.is_none_or(|(old, _)| !has_server(old, side))) {
@@ -36,6 +36,19 @@ impl State {
                     side.agent, side.region
                 )));
             }
+        }
+        let place =
+            |service: &Service| service.managed.as_ref()?.dns_name().map(|own| (own.name, own.server));
+        if let Some(own) = place(new)
+            && let Some(owner) = self
+                .automations
+                .services()
+                .find(|other| other.about.name != *name && place(other).as_ref() == Some(&own))
+        {
+            return Err(Rejection::Refused(format!(
+                "the name {} belongs to service `{}`; give `{name}` another name under `dns`",
+                own.0, owner.about.name
+            )));
         }
         Ok(())
     }
