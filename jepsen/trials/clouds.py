@@ -40,10 +40,10 @@ def example(page: str, beginning: str) -> str:
     return str(re.findall(f"```yaml\n({beginning}.*?)```", (PROJECT / "cluster" / page).read_text(), re.DOTALL)[0])
 
 
-def apply(spec: str) -> None:
+def apply(spec: str, status: str = "web is serving") -> None:
     file = "apiVersion: baton/v1\nkind: Service\nmetadata: {name: web}\nspec:\n" + textwrap.indent(f"failover: automatic\n{spec}", "  ")
     here("baton", "apply", write_file("web.yaml", file))
-    await_status("web is serving")
+    await_status(status)
 
 
 def await_status(text: str) -> None:
@@ -78,8 +78,13 @@ def kubernetes(world: World) -> None:
         "contexts": [{"name": name, "context": {"cluster": name, "user": "agent"}} for name in HOSTS],
     }
     changes = {"/etc/baton/kubeconfig": str(write_file("kubeconfig", json.dumps(config))), "namespace: shop": "namespace: default"}
-    apply(edit(example("applications.md", "uses: kubernetes"), changes))
+    spec = edit(example("applications.md", "uses: kubernetes"), changes)
+    apply(spec)
     assert replicas() == ["2", "0"]
+
+    apply(edit(spec, {"context: west": "context: east"}), "the same instance as east")
+    assert replicas() == ["2", "0"]
+    apply(spec)
 
     hold = write_file("west/hold", "")
     here("baton", "service", "move", "web", "--to", "west")

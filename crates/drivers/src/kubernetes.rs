@@ -36,6 +36,7 @@ struct Object {
 #[serde(default, rename_all = "camelCase")]
 struct Metadata {
     name: String,
+    uid: String,
     labels: BTreeMap<String, String>,
     annotations: BTreeMap<String, String>,
     owner_references: Vec<Reference>,
@@ -78,7 +79,10 @@ pub(crate) fn perform(verb: &str, values: &Values) -> Result<Outputs> {
         kubectl(values, &[&["scale", workload, &flags[0], &flags[1]], more].concat()).map(drop)
     };
     match verb {
-        "status" => return Ok(vec![("role", role(replicas, own.status.ready_replicas).to_owned())]),
+        "status" => {
+            let role = role(replicas, own.status.ready_replicas);
+            return Ok(vec![("role", role.to_owned()), ("instance", own.metadata.uid)]);
+        }
         "examine" => {
             let trial = scale(&replicas.to_string(), &["--dry-run=server"]);
             return Ok(findings::outputs(examine(&own, trial, get(values, "horizontalpodautoscalers"))));
@@ -116,7 +120,7 @@ fn role(wanted: u32, ready: u32) -> &'static str {
 }
 
 fn examine(own: &Object, trial: Result<()>, autoscalers: Result<Object>) -> Vec<Finding> {
-    let Metadata { name, labels, annotations, owner_references, managed_fields } = &own.metadata;
+    let Metadata { name, labels, annotations, owner_references, managed_fields, .. } = &own.metadata;
     let marks = labels.keys().chain(annotations.keys());
     let marked =
         marks.filter_map(|key| MARKS.iter().find(|(mark, _)| key.starts_with(mark)).map(|(_, tool)| *tool));

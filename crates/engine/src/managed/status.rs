@@ -58,6 +58,9 @@ pub struct Status {
     /// What a spare has made of one request of the canary, if the leader has sent one.
     #[serde(with = "since_8")]
     pub canary: Option<Result<(), Box<str>>>,
+    /// Without data: names what runs, so that two sides with the same value are one.
+    #[serde(with = "since_8")]
+    pub instance: Option<Box<str>>,
 }
 
 /// How many of its acknowledged writes a primary has in a log that `export` can read.
@@ -190,6 +193,9 @@ impl Status {
             listeners: get("listeners").and_then(|text| text.parse().ok()).unwrap_or(0),
             checksum: get("checksum").and_then(|text| text.parse().ok()),
             canary: None,
+            instance: get("instance")
+                .filter(|text| !has_data && text.len() <= MAX_LINEAGE_BYTES)
+                .map(Box::from),
             is_rewritten: flag(outputs, "rewritten"),
             warning: warning(outputs),
             rescuable: match get("rescuable") {

@@ -33,6 +33,9 @@ pub(super) fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Concern> {
         Some(Obstacle::NoFence) if facts.lacks_permit() => {
             ("its keepers have no permit yet".to_owned(), show(facts))
         }
+        None if service.is_alias(region) => {
+            (format!("it is the same instance as {}; correct the file", facts.primary), show(facts))
+        }
         None if let Some(Err(why)) = service.spare_result(region) => {
             (format!("its canary fails there: {why}"), show(facts))
         }

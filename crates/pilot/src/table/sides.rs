@@ -33,7 +33,10 @@ pub(super) fn stop_primary<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
     let was_primary = side.status.as_ref().is_some_and(|last| last.role == Role::Primary);
     let hangs = was_primary && side.failure.is_some() && side.is_current();
     let is_surplus = facts.has_data()
-        || !facts.service.file.has_running_spares && facts.is_sound() && !has_clients(facts, region);
+        || !facts.service.file.has_running_spares
+            && facts.is_sound()
+            && !facts.service.is_alias(region)
+            && !has_clients(facts, region);
     let runs = facts.is(region, Role::Primary) || !facts.has_data() && facts.is(region, Role::Starting);
     if is_surplus && (runs || hangs) { run(facts, Job::Stop, region, Why::SecondPrimary) } else { Pass }
 }

@@ -1,4 +1,4 @@
-//! Whether the spare of a service without data has shown that it works.
+//! What is known of the spares of a service without data.
 
 use super::ManagedService;
 use crate::managed::{Role, Task};
@@ -19,6 +19,13 @@ impl<'a> ManagedService<'a> {
         self.can_prove_spares()
             && self.role(&task.from) == Some(Role::Primary)
             && (is_graceful || task.is_automatic && is_served)
+    }
+
+    /// Whether a side is the primary under another name, so that its stop would stop the primary.
+    pub fn is_alias(&self, region: &str) -> bool {
+        let instance = |region: &str| self.record.sides.get(region)?.status.as_ref()?.instance.as_ref();
+        let primary = self.primary().filter(|primary| *primary != region);
+        primary.and_then(instance).is_some_and(|own| instance(region) == Some(own))
     }
 
     /// The result of the canary in the present answer of a spare.
