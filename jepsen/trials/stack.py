@@ -84,6 +84,17 @@ def guide(stack: Stack) -> None:
 
 
 @group.trial()
+def slow_stop(stack: Stack) -> None:
+    """The old side would take an hour to stop, and is needed again."""
+    stack.east.write("/etc/systemd/system/shopweb.service.d/slow.conf", "[Service]\nKillSignal=SIGCONT\nTimeoutStopSec=1h\n")
+    stack.east.do("systemctl daemon-reload")
+    stack.north.do(stack.leave)
+    wait_for("the stop", lambda: stack.east.do("systemctl is-active shopweb || true") == "deactivating")
+    stack.world.power_off("west")
+    stack.visitor.await_service("east")
+
+
+@group.trial()
 def broken_release(stack: Stack) -> None:
     stack.west.write("/broken", "")
     print(setup.refusal(stack.north, stack.leave))

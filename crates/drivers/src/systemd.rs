@@ -25,7 +25,13 @@ pub(crate) fn perform(verb: &str, values: &Values) -> Result<Outputs> {
             let found = examine(&unit.0, &describe()?, unit.is_manageable(), |program| program.exists());
             return Ok(findings::outputs(found));
         }
-        "start" => unit.start()?,
+        "start" => {
+            let is_successor = values.get("host") != values.get("primary-host");
+            if is_successor && describe()?.get("ActiveState") == "deactivating" {
+                unit.kill();
+            }
+            unit.start()?;
+        }
         "stop" => {
             unit.begin_stop()?;
             wait_until(|| Ok(matches!(describe()?.get("ActiveState"), "inactive" | "failed")))?;
@@ -38,7 +44,7 @@ pub(crate) fn perform(verb: &str, values: &Values) -> Result<Outputs> {
 fn role(unit: &Fields) -> Result<&'static str> {
     Ok(match unit.require("ActiveState")? {
         "active" | "reloading" | "refreshing" => "primary",
-        "inactive" | "failed" => "stopped",
+        "inactive" | "failed" | "deactivating" => "stopped",
         // It has crashed, and systemd waits before the next try.
         _ if unit.get("SubState").starts_with("auto-restart") => "stopped",
         _ => "starting",
@@ -93,7 +99,7 @@ mod tests {
             ("ActiveState=active; SubState=running", "primary"),
             ("ActiveState=activating; SubState=start", "starting"),
             ("ActiveState=activating; SubState=auto-restart", "stopped"),
-            ("ActiveState=deactivating; SubState=stop", "starting"),
+            ("ActiveState=deactivating; SubState=stop", "stopped"),
             ("ActiveState=failed; SubState=failed", "stopped"),
         ] {
             assert_eq!(role(&Fields::default().with(changes)).unwrap(), expected, "{changes}");

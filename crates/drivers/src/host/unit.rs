@@ -101,6 +101,11 @@ impl Unit {
         as_agent(|| read(&mut self.command("-n", Unit::START))).map(drop)
     }
 
+    /// Cuts a stop short, if the agent may.
+    pub(crate) fn kill(&self) {
+        let _ = ask(&["kill", "--signal=KILL", &self.0]);
+    }
+
     pub(crate) fn begin_stop(&self) -> Result<()> {
         as_agent(|| read(&mut self.command("-n", Unit::STOP))).map(drop)
     }

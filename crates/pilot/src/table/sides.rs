@@ -29,6 +29,16 @@ pub(super) fn close_primary<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> 
 
 /// Without data, the old side serves until the new one does, and no entry point sends it clients.
 pub(super) fn stop_primary<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
+    // A slow stop would keep this side from taking over.
+    let is_in_the_way = |(id, task): &(&String, &Task)| {
+        task.job == Job::Stop && task.side == region && !task.is_for_restart && facts.state.goes_on(id)
+    };
+    if !facts.has_data()
+        && facts.condition.serves() == Some(false)
+        && let Some((id, _)) = facts.service.record.tasks.iter().find(is_in_the_way)
+    {
+        return Verdict::act(Order::Cancel(id.clone()), Why::Obsolete(id));
+    }
     let side = facts.side(region);
     let was_primary = side.status.as_ref().is_some_and(|last| last.role == Role::Primary);
     let hangs = was_primary && side.failure.is_some() && side.is_current();
