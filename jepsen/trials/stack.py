@@ -98,6 +98,7 @@ def slow_stop(stack: Stack) -> None:
 def broken_release(stack: Stack) -> None:
     stack.west.write("/broken", "")
     print(setup.refusal(stack.north, stack.leave))
+    wait_for("a page", lambda: "needs a person" in stack.north.do("baton status || true"))
     stack.visitor.await_service("east")
     assert stack.zone.ask(ADDRESS["outside"]) == ADDRESS["east"] and not stack.visitor.unanswered()
     stack.west.do("rm /broken")
@@ -111,3 +112,4 @@ def broken_release(stack: Stack) -> None:
 
     stack.west.do("rm /etc/systemd/system/shopweb.service; systemctl daemon-reload")
     wait_for("a finding", lambda: "the unit shopweb is not-found" in stack.north.do("baton status || true"))
+    assert "web may stay behind" in stack.north.do("baton service move --from east --dry-run 2>&1")

@@ -109,7 +109,8 @@ pub(crate) fn cause(facts: &Facts<'_>) -> String {
 pub(super) fn no_primary(facts: &Facts<'_>) -> Concern {
     let (service, name) = (&facts.service, facts.service.name);
     let sides = Vec::from_iter(facts.regions().map(|region| describe(facts, region))).join(", and ");
-    let mut text = format!("Baton cannot tell which side of {name} has the data that counts: {sides}");
+    let wanted = if facts.has_data() { "has the data that counts" } else { "should serve" };
+    let mut text = format!("Baton cannot tell which side of {name} {wanted}: {sides}");
     let likely = facts.regions().find(|region| facts.holds_permit(region)).unwrap_or("REGION");
     let is_silent = |region: &&str| {
         service

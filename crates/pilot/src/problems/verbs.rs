@@ -82,5 +82,7 @@ pub(super) fn failing_verb(facts: &Facts<'_>, region: &str) -> Option<Concern> {
         .iter()
         .filter(|job| is_unfinished(job))
         .find_map(|job| Some((*job, last_failure(facts, *job, region)?)))?;
-    Some(concern(keeps_failing(facts, job, region), why, show(facts)))
+    // Each try to follow another service can wait a minute for its canary.
+    let needs_person = keeps_failing(facts, job, region) || job == Job::Move && service.can_prove_spares();
+    Some(concern(needs_person, why, show(facts)))
 }

@@ -83,6 +83,8 @@ impl State {
                 .to_owned()
         } else if !file.can(Capability::Restart) {
             "it has the driver of an earlier release; apply its file again".to_owned()
+        } else if file.beside.is_some() && file.has_running_spares {
+            "it runs beside another service; restart its spare by hand, move both there, and restart the other side".to_owned()
         } else if let Some(other) = &file.beside {
             format!("it runs beside {other}; a restart or a move of that restarts it too")
         } else if successors < 2 {

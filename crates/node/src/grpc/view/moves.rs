@@ -1,12 +1,13 @@
 //! Moves of services for people and programs.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use baton_api as api;
 use baton_engine::command::{Mode, MoveResult, ServiceMove};
 use baton_engine::run::{Run, Status};
 use baton_engine::{MoveQuestion, State};
 
+use baton_plan::finding::Finding;
 use baton_plan::managed::Job;
 
 use super::readiness::loss;
@@ -47,13 +48,8 @@ pub(crate) fn of_run(state: &State, run: &Run, now_ms: u64) -> Option<api::MoveV
     let (one, summary, questions) = (run.as_move()?, state.summary(run), state.move_questions(run, now_ms));
     let stray = (run.move_status() == Status::Succeeded).then(|| stray_clients(state, &one)).flatten();
     let status = match run.move_status() {
-        _ if let Some((needs_person, _)) = stray => {
-            if needs_person {
-                "needs_person"
-            } else {
-                "moving"
-            }
-        }
+        _ if matches!(stray, Some((true, _))) => "needs_person",
+        _ if stray.is_some() => "moving",
         Status::Succeeded => "succeeded",
         status if status.has_ended() => "failed",
         _ if !questions.is_empty() => "needs_person",
@@ -93,12 +89,19 @@ fn stray_clients(state: &State, one: &ServiceMove) -> Option<(bool, String)> {
 pub(crate) fn warnings(state: &State, moves: &[ServiceMove]) -> Vec<String> {
     let mut all = state.describe_splits(moves);
     let going = moves.iter().filter(|one| matches!(one.result, MoveResult::Planned | MoveResult::Run(_)));
-    let going = BTreeSet::from_iter(going.map(|one| &one.service));
-    let beside = state.automations.services().filter(|one| {
-        one.managed.as_ref().and_then(|file| file.beside.as_ref()).is_some_and(|other| going.contains(other))
-    });
-    let names = BTreeSet::from_iter(going.iter().copied().chain(beside.map(|one| &one.about.name)));
-    for service in names.into_iter().filter_map(|name| state.managed(name, state.stamp)) {
+    let mut goals = BTreeMap::from_iter(going.filter_map(|one| Some((&one.service, one.to.as_deref()?))));
+    let beside = state
+        .automations
+        .services()
+        .filter_map(|one| Some((&one.about.name, *goals.get(one.managed.as_ref()?.beside.as_ref()?)?)));
+    goals.extend(Vec::from_iter(beside));
+    for (name, to) in goals {
+        let Some(service) = state.managed(name, state.stamp) else { continue };
+        let finding = service.objection(to).map(Finding::advice);
+        let canary =
+            service.spare_result(to).and_then(Result::err).map(|why| format!("its canary fails: {why}"));
+        let why = finding.or(canary).filter(|_| !service.file.has_data());
+        all.extend(why.map(|why| format!("{name} may stay behind, because in {to}, {why}")));
         let flawed = service.entry_points().into_iter().filter(|(_, seen)| seen.standing.flaw().is_some());
         all.extend(flawed.map(|(entry_point, _)| {
             format!(
