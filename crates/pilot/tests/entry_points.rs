@@ -7,6 +7,7 @@ use baton_engine::managed::{EntryPoint, Health};
 use baton_pilot::{PoolerOrder, ROWS, Sighting};
 use baton_plan::since;
 
+use crate::agent::{Attempt, Phase};
 use crate::faults::Fault;
 use crate::laws::Harm;
 use crate::world::{Setting, TICK_MS, World, side_in};
@@ -205,4 +206,20 @@ fn a_planned_move_does_not_leave_the_only_pooler_behind_with_its_silent_agent() 
     world.wait(5000);
     assert_eq!(world.decisions[0].health, Health::Degraded);
     assert!(!world.strike(Fault::Move(1)));
+}
+
+#[test]
+fn a_route_that_hangs_does_not_outlast_its_primary() {
+    let mut world = World::new(Setting::WithApplication, &ROWS);
+    let is_route = |attempt: &Attempt| attempt.verb == "route" && attempt.phase == Phase::Begun;
+    assert!(world.strike(Fault::Move(1)));
+    world.until(|world| world.hosts[1].agent.attempts.iter().any(is_route));
+    let attempts = world.hosts[1].agent.attempts.iter_mut();
+    attempts.filter(|attempt| is_route(attempt)).for_each(|attempt| attempt.phase = Phase::Hanging);
+    for side in [0, 1] {
+        world.wait(20_000);
+        assert!(world.strike(Fault::Move(side)));
+        world.wait(20_000);
+        assert_eq!(world.routed, Some(side));
+    }
 }
