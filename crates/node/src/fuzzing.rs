@@ -27,6 +27,7 @@ fn convert_agent_message(instance: &AgentInstance, message: from_agent::Message)
         from_agent::Message::Renew(_)
         | from_agent::Message::DrillMarks(_)
         | from_agent::Message::QueryAnswer(_)
+        | from_agent::Message::Answers(_)
         | from_agent::Message::LogPiece(_)
         | from_agent::Message::Output(_) => None,
         from_agent::Message::Goodbye(_) => Some(Command::StopAgent { instance: instance.clone() }),
