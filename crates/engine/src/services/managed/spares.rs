@@ -5,11 +5,13 @@ use crate::managed::{Role, Task};
 
 impl<'a> ManagedService<'a> {
     /// Whether its canary can show that. A file that names its driver was applied with this rule.
+    /// A new canary counts until its first result, which a move thus awaits.
     pub fn can_prove_spares(&self) -> bool {
+        let clients = self.state.clients();
         !self.file.has_data()
             && self.file.driver.is_some()
             && self.canary.is_some()
-            && !self.state.clients().worked.is_empty()
+            && (!clients.worked.is_empty() || clients.results.is_empty())
     }
 
     /// Whether a move leaves a side that still serves, and so waits until its successor answers the canary.
