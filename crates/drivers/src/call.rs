@@ -6,6 +6,7 @@ use std::io::Write;
 use std::{env, fmt};
 
 use anyhow::{Context, Result};
+use baton_plan::managed::WATCHED;
 
 pub(crate) type Outputs = Vec<(&'static str, String)>;
 
@@ -40,6 +41,16 @@ impl Values {
     /// Values for a server that belongs to no service. `password` has the name of its variable first.
     pub(crate) fn of(values: &[(&str, &str)], password: (&str, &str)) -> Values {
         Values([(password.0.to_owned(), password.1.to_owned())].into()).with_defaults(values)
+    }
+
+    /// The same for a verb that must change nothing.
+    pub(crate) fn watching(mut self) -> Values {
+        self.0.insert(WATCHED.to_owned(), true.to_string());
+        self
+    }
+
+    pub(crate) fn is_watching(&self) -> bool {
+        self.variable(WATCHED) == "true"
     }
 
     #[cfg(test)]

@@ -37,6 +37,7 @@ impl From<Failure> for RequestError {
 pub struct Client {
     connection: Connection,
     sender: String,
+    only_reads: bool,
 }
 
 enum Connection {
@@ -61,15 +62,26 @@ impl Client {
                 )));
             }
         };
-        Ok(Client { connection, sender: values.get("canary-region").to_owned() })
+        Ok(Client {
+            connection,
+            sender: values.get("canary-region").to_owned(),
+            only_reads: values.is_watching(),
+        })
     }
 
-    /// Writes once, and returns how many writes of this sender the server has.
-    pub async fn send(&mut self) -> Result<u64, RequestError> {
-        Ok(match &mut self.connection {
-            Connection::Redis(connection) => connection.count_write(&self.sender).await?,
-            Connection::MySql(connection) => connection.count_write(&self.sender).await?,
-        })
+    /// Writes once, and returns how many writes of this sender the server has. For a watched service, it only asks for the role.
+    pub async fn send(&mut self) -> Result<Option<u64>, RequestError> {
+        let is_primary = match &mut self.connection {
+            Connection::Redis(connection) if self.only_reads => connection.is_primary().await?,
+            Connection::MySql(connection) if self.only_reads => connection.is_writable().await?,
+            Connection::Redis(connection) => return Ok(Some(connection.count_write(&self.sender).await?)),
+            Connection::MySql(connection) => return Ok(Some(connection.count_write(&self.sender).await?)),
+        };
+        if is_primary {
+            Ok(None)
+        } else {
+            Err(RequestError::Unserved("the server takes no writes".to_owned()))
+        }
     }
 }
 
@@ -78,7 +90,7 @@ pub(crate) fn perform(driver: &str, values: Values) -> anyhow::Result<Outputs> {
     let only_connects = values.variable("BATON_QUERY") == "connect";
     let request = async {
         let mut client = Client::connect(driver, values.0).await?;
-        let count = if only_connects { None } else { Some(client.send().await?) };
+        let count = if only_connects { None } else { client.send().await? };
         if let Connection::MySql(connection) = client.connection {
             connection.close().await;
         }

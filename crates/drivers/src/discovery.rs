@@ -22,6 +22,9 @@ pub struct Question {
     pub user: Option<String>,
     /// The servers at which each agent tries to log in, each with its host.
     pub targets: Vec<(String, Server)>,
+    /// No agent needs to replicate.
+    #[serde(default)]
+    pub only_watches: bool,
 }
 
 /// The answer of one agent.
@@ -168,7 +171,9 @@ pub(crate) fn perform(values: &Values) -> Result<Outputs> {
                     .push(format!("cannot read the {driver} with the process id {}: {error:#}", process.0)),
             }
         }
-        let is_side = |other: &Server| answer.servers.iter().any(|own| own.is_related_to(other));
+        let is_side = |other: &Server| {
+            !question.only_watches && answer.servers.iter().any(|own| own.is_related_to(other))
+        };
         let targets = question.targets.iter().enumerate().filter(|(_, (_, server))| server.driver == driver);
         answer.refusals.extend(targets.filter_map(|(index, (host, server))| {
             Some((index, try_login(host, server, &login, is_side(server))?))

@@ -92,6 +92,14 @@ pub(crate) fn of_rival(program: &str, remedy: &str) -> Finding {
     )
 }
 
+/// The findings for which a watching login cannot look.
+pub(crate) fn not_examined(names: &[&str], need: &str) -> Finding {
+    let text =
+        format!("Baton has not looked for the findings {}, because that needs {need}", names.join(", "));
+    Finding::new(FindingKind::Note, finding::NOT_EXAMINED, &text)
+        .about(names.iter().map(ToString::to_string).collect())
+}
+
 pub(crate) fn of_unit(unit: &Unit) -> Option<Finding> {
     let text =
         format!("the user {} may not start and stop {}; run the agent as root", owner::account().0, unit.0);
@@ -133,8 +141,14 @@ pub(crate) fn of_listeners(values: &Values, listeners: &[Listener<'_>]) -> Vec<F
     listeners.iter().filter(|_| knows_ports(values)).filter(is_open).map(describe).collect()
 }
 
-/// Adds the finding that any host can have.
-pub(crate) fn outputs(mut findings: Vec<Finding>) -> Outputs {
+/// Adds the finding that any host can have. A watched server is expected to have a rival, and no boot guard.
+pub(crate) fn outputs(values: &Values, mut findings: Vec<Finding>) -> Outputs {
+    if values.is_watching() {
+        findings.retain(|one| one.name != finding::BOOT_GUARD);
+        for rival in findings.iter_mut().filter(|one| one.name == finding::RIVAL) {
+            rival.kind = FindingKind::Note;
+        }
+    }
     let is_scheduled = std::path::Path::new("/run/systemd/shutdown/scheduled").exists();
     findings.extend(when(
         is_scheduled,

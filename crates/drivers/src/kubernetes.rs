@@ -85,7 +85,10 @@ pub(crate) fn perform(verb: &str, values: &Values) -> Result<Outputs> {
         }
         "examine" => {
             let trial = scale(&replicas.to_string(), &["--dry-run=server"]);
-            return Ok(findings::outputs(examine(&own, trial, get(values, "horizontalpodautoscalers"))));
+            return Ok(findings::outputs(
+                values,
+                examine(&own, trial, get(values, "horizontalpodautoscalers")),
+            ));
         }
         "start" if replicas == 0 => scale(values.get("replicas"), &[])?,
         "stop" if replicas > 0 => scale("0", &[])?,

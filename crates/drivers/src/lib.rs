@@ -52,6 +52,9 @@ pub use self::host::boot_guard;
 /// Carries out one verb. The values of its side are in the environment.
 pub fn run(driver: &str, verb: &str) -> ExitCode {
     exit::exit_code(match driver {
+        _ if let Some(verb @ ("status" | "examine" | "canary")) = verb.strip_prefix("watch-") => {
+            call::perform(|values| watch(driver, verb, values.watching()))
+        }
         "host" if verb == "discover" => call::perform(|values| discovery::perform(&values)),
         "pgbouncer" => call::perform(|values| Ok(pgbouncer::perform(verb, &values))),
         "postgres" => call::perform(|values| postgres::perform(verb, values)),
@@ -60,6 +63,20 @@ pub fn run(driver: &str, verb: &str) -> ExitCode {
         _ if verb == "canary" => call::perform(|values| canary::perform(driver, values)),
         "redis" => call::perform(|values| redis::perform(verb, values)),
         "mysql" => call::perform(|values| mysql::perform(verb, values)),
-        _ => Err(exit::refusal(format!("this agent has no driver {driver:?}; upgrade it"))),
+        _ => Err(unknown(driver)),
     })
+}
+
+fn watch(driver: &str, verb: &str, values: call::Values) -> anyhow::Result<call::Outputs> {
+    match driver {
+        "postgres" => postgres::perform(verb, values),
+        _ if verb == "canary" => canary::perform(driver, values),
+        "redis" => redis::perform(verb, values),
+        "mysql" => mysql::perform(verb, values),
+        _ => Err(unknown(driver)),
+    }
+}
+
+fn unknown(driver: &str) -> anyhow::Error {
+    exit::refusal(format!("this agent has no driver {driver:?}; upgrade it"))
 }

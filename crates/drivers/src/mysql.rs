@@ -13,6 +13,7 @@
 //! | How does a copy get the log of a primary that is down? | `export`, `import`, `log_file` |
 //! | How does a side become a copy? | `follow`, and its folder |
 //! | With which login does a copy replicate? | `login` |
+//! | What is the `status` of a server to which Baton may not write? | `watch` |
 //! | What does a deletion give back, and what remains? | `release` |
 
 mod binlog;
@@ -40,6 +41,7 @@ mod state;
 mod status;
 mod switch;
 mod synchronous;
+mod watch;
 
 use anyhow::Result;
 
@@ -55,8 +57,11 @@ use crate::rescue::Transfer;
 pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
     let side = &Side::find(values)?;
     match verb {
+        "status" if side.values.is_watching() => {
+            return watch::status(side).map(crate::relays::with_listeners);
+        }
         "status" => return status::status(side).map(crate::relays::with_listeners),
-        "examine" => return examine::find(side).map(crate::findings::outputs),
+        "examine" => return Ok(crate::findings::outputs(&side.values, examine::find(side)?)),
         "export" => return export::export(side, &Transfer::open(&side.values)?),
         "import" => import::import(side, &Transfer::open(&side.values)?)?,
         "start" => Launcher::find(side)?.start()?,

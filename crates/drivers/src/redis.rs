@@ -9,6 +9,7 @@
 //! | How does the primary change? | `switch`: the verbs `prepare`, `stop` and `promote` |
 //! | May the data of a side be replaced? | `surplus`, `idle.lua` |
 //! | With which login does a copy replicate? | `login` |
+//! | What is the `status` of a server to which Baton may not write? | `watch` |
 //! | What do the other verbs do? | the files with their names |
 
 mod config;
@@ -27,6 +28,7 @@ mod side;
 mod status;
 mod surplus;
 mod switch;
+mod watch;
 
 use anyhow::Result;
 
@@ -40,8 +42,11 @@ use crate::host::daemon::Daemon;
 pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
     let side = &Side::find(values)?;
     match verb {
+        "status" if side.values.is_watching() => {
+            return watch::status(side).map(crate::relays::with_listeners);
+        }
         "status" => return status::status(side).map(crate::relays::with_listeners),
-        "examine" => return examine::find(side).map(crate::findings::outputs),
+        "examine" => return Ok(crate::findings::outputs(&side.values, examine::find(side)?)),
         "start" => side.start()?,
         "guard" => boot_guard::install(&side.values, side.unit()?)?,
         "release" => return release::release(side),

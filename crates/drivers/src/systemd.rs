@@ -23,7 +23,7 @@ pub(crate) fn perform(verb: &str, values: &Values) -> Result<Outputs> {
         "status" => return Ok(vec![("role", role(&describe()?)?.to_owned())]),
         "examine" => {
             let found = examine(&unit.0, &describe()?, unit.is_manageable(), |program| program.exists());
-            return Ok(findings::outputs(found));
+            return Ok(findings::outputs(values, found));
         }
         "start" => {
             let is_successor = values.get("host") != values.get("primary-host");

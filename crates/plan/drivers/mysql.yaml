@@ -30,3 +30,16 @@ commands:
   synchronize: {run: exec "$BATON_PROGRAM" driver mysql synchronize, secrets: *secrets, timeout: 30s}
   guard: {run: exec "$BATON_PROGRAM" driver mysql guard}
   release: {run: exec "$BATON_PROGRAM" driver mysql release, secrets: *secrets}
+# With `failover: watch`. These have names of their own, so that an agent which is too old refuses them.
+watch:
+  commands:
+    status: {run: exec "$BATON_PROGRAM" driver mysql watch-status, secrets: *secrets}
+    examine: {run: exec "$BATON_PROGRAM" driver mysql watch-examine, secrets: *secrets}
+  canary:
+    command: {run: '"$BATON_PROGRAM" driver mysql watch-canary || exit 75', secrets: {MYSQL_PWD: "${side.client-password}"}}
+# For `baton apply --dry-run`.
+changes:
+  - "each server gets a persisted `super_read_only = ON`, so that it takes no writes after a start until Baton has seen its data"
+  - "the primary gets the database `baton`, to which the canary writes once a second from each region"
+  - "the data directories get the files baton.lineage and baton.gtids"
+  - "when it lets a replica follow or commits wait, Baton changes the replication channel, and installs plugins"

@@ -66,3 +66,24 @@ commands:
   route: {run: exec "$BATON_PROGRAM" driver postgres route, secrets: *secrets}
   guard: {run: exec "$BATON_PROGRAM" driver postgres guard}
   release: {run: exec "$BATON_PROGRAM" driver postgres release, secrets: *secrets}
+# With `failover: watch`. These have names of their own, so that an agent which is too old refuses them.
+watch:
+  commands:
+    status: {run: exec "$BATON_PROGRAM" driver postgres watch-status, secrets: *secrets}
+    examine: {run: exec "$BATON_PROGRAM" driver postgres watch-examine, secrets: *secrets}
+  canary:
+    postgres:
+      host: ${side.host}
+      port: ${side.port}
+      database: ${side.database}
+      user: ${side.client-user}
+      password: {secret: "${side.client-password}"}
+      tls: {ca: "${side.tls}"}
+      sql: |
+        SET TRANSACTION READ ONLY;
+        DO $b$ BEGIN IF pg_is_in_recovery() THEN RAISE cannot_connect_now USING MESSAGE = 'the server is a replica'; END IF; END $b$
+# For `baton apply --dry-run`.
+changes:
+  - "the canary creates the table `baton_canary`, and writes to it once a second from each region"
+  - "the data directories get files whose names begin with `baton`"
+  - "when it lets a replica follow or commits wait, Baton changes postgresql.auto.conf, and creates replication slots"

@@ -28,3 +28,15 @@ commands:
   prepare: {run: exec "$BATON_PROGRAM" driver redis prepare, secrets: *secrets}
   guard: {run: exec "$BATON_PROGRAM" driver redis guard}
   release: {run: exec "$BATON_PROGRAM" driver redis release, secrets: *secrets}
+# With `failover: watch`. These have names of their own, so that an agent which is too old refuses them.
+watch:
+  commands:
+    status: {run: exec "$BATON_PROGRAM" driver redis watch-status, secrets: *secrets}
+    examine: {run: exec "$BATON_PROGRAM" driver redis watch-examine, secrets: *secrets}
+  canary:
+    command: {run: '"$BATON_PROGRAM" driver redis watch-canary || exit 75', secrets: {REDISCLI_AUTH: "${side.client-password}"}}
+# For `baton apply --dry-run`.
+changes:
+  - "the configuration file of each server gets the line `replicaof 127.0.0.1 1`, so that it takes no writes after a start until Baton has seen its data"
+  - "database 0 gets the keys `baton:lineage` and `baton:canary:REGION`, to which Baton writes all the time"
+  - "the `dir` of each server gets the files baton.lineage and baton.written"

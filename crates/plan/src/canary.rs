@@ -16,6 +16,8 @@ pub(crate) const SENDER: &str = "canary-region";
 /// The parameter for `${canary.target}`.
 pub(crate) const TARGET: &str = "canary-target";
 
+const OF_WATCH: &str = " watch-canary || exit 75";
+
 /// The canary of a service or a drill.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -46,7 +48,13 @@ pub struct CanaryObjectives {
 
 /// The built-in driver whose canary is this shell command.
 pub fn driver_of(script: &str) -> Option<&str> {
-    script.strip_prefix("\"$BATON_PROGRAM\" driver ")?.strip_suffix(" canary || exit 75")
+    let call = script.strip_prefix("\"$BATON_PROGRAM\" driver ")?;
+    call.strip_suffix(" canary || exit 75").or_else(|| call.strip_suffix(OF_WATCH))
+}
+
+/// Whether this shell command is the canary with which a built-in driver only reads.
+pub fn only_reads(script: &str) -> bool {
+    driver_of(script).is_some() && script.ends_with(OF_WATCH)
 }
 
 impl Canary {

@@ -55,6 +55,7 @@ mod work;
 
 pub use file::{Checked, CheckedDocument};
 
+pub(crate) use self::automation::driver_changes;
 use file::{Content, internal_error, read, utf8};
 use header::Kind;
 

@@ -18,7 +18,11 @@ pub const BOOT_GUARD: &str = "boot-guard";
 pub const RIVAL: &str = "rival";
 /// The name of a finding about settings in which a copy differs from its primary. A restart expects that.
 pub const DIFFERENCES: &str = "differences";
-/// The parameter of `examine` that is `true` if the service is not registered yet. Only [`RIVAL`] counts then.
+/// The name of a finding about a login with which Baton could not manage the server.
+pub const PRIVILEGES: &str = "privileges";
+/// The name of a note whose objects are the findings for which Baton could not look.
+pub const NOT_EXAMINED: &str = "not-examined";
+/// The parameter of `examine` that is `true` if Baton does not manage the service yet. Only [`RIVAL`] and [`PRIVILEGES`] count then.
 pub const IS_NEW: &str = "is-new";
 
 const MAX_FINDINGS: usize = 32;

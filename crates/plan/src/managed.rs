@@ -4,6 +4,7 @@
 
 mod dns;
 mod driver;
+mod host_changes;
 mod legacy;
 
 use std::collections::BTreeMap;
@@ -44,6 +45,8 @@ pub const ANNOUNCED_POSITION: &str = "BATON_ANNOUNCED_POSITION";
 pub const SERVER_NUMBERS: &str = "BATON_SERVER_NUMBERS";
 /// The variable of a primary's `status` with an earlier position and the checksum that it had there, such as `1024:77`.
 pub const SEEN_LOG: &str = "BATON_SEEN_LOG";
+/// The variable that is `true` for the verbs of a watched service, which must change nothing.
+pub const WATCHED: &str = "BATON_WATCHED";
 /// The exit code with which `promote` says that the server cannot reach that position, and is still a replica.
 pub const FALLS_SHORT: i32 = 76;
 
@@ -74,7 +77,7 @@ pub struct Managed {
     pub interval_ms: u64,
     /// One plan for each job that the verbs allow.
     pub plans: Vec<Plan>,
-    /// Whether Baton moves it without asking.
+    /// Whether Baton moves it without asking, or would if it did not only watch.
     pub is_automatic: bool,
     /// How much a move may lose without asking, in milliseconds. `None` if it has no data.
     pub rpo_ms: Option<u64>,
@@ -104,6 +107,9 @@ pub struct Managed {
     /// It has no data, and the sides other than the primary run too.
     #[serde(default, with = "since_8")]
     pub has_running_spares: bool,
+    /// Baton only reports what it would have done. It has no plans, and its verbs only read.
+    #[serde(default, with = "since_8")]
+    pub is_watched: bool,
 }
 
 /// The verbs of a rescue, and its time. Both verbs have the parameters of `status`, and those named `RESCUE_…`.
@@ -308,6 +314,15 @@ impl Managed {
         self.rpo_ms.is_some()
     }
 
+    /// The value of `failover`.
+    pub fn failover(&self) -> &'static str {
+        match (self.is_watched, self.is_automatic) {
+            (true, _) => "watch",
+            (_, true) => "automatic",
+            _ => "ask",
+        }
+    }
+
     /// Whether all of its sides should serve.
     pub fn is_active_active(&self) -> bool {
         self.has_plan(Job::Drain)
@@ -330,7 +345,10 @@ impl Managed {
 
     /// Whether it has anything that came with release 0.8, and that an older cluster could not store.
     pub fn has_keys_of_0_8(&self) -> bool {
-        self.locate.is_some() || self.has_running_spares || !self.has_data() && self.examine.is_some()
+        self.locate.is_some()
+            || self.has_running_spares
+            || self.is_watched
+            || !self.has_data() && self.examine.is_some()
     }
 
     /// Whether it has a `route` for its clients. That of the driver `postgres` only moves further standbys.
@@ -351,6 +369,11 @@ impl Managed {
     /// Whether a plan was generated for this job.
     pub fn has_plan(&self, job: Job) -> bool {
         self.plans.iter().any(|plan| Job::of_plan(&plan.name).is_some_and(|(_, own)| own == job))
+    }
+
+    /// Whether Baton can do this job, or could if it did not only watch.
+    pub fn has_job(&self, job: Job) -> bool {
+        self.has_plan(job) || self.is_watched && !matches!(job, Job::Route | Job::Drain | Job::Admit)
     }
 
     /// The parameters of `status` on a side.

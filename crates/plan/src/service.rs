@@ -56,6 +56,11 @@ pub struct Service {
 }
 
 impl Service {
+    /// Whether it has `failover: watch`.
+    pub fn is_watched(&self) -> bool {
+        self.managed.as_ref().is_some_and(|managed| managed.is_watched)
+    }
+
     /// The plans of `move` and `join`.
     pub fn plans(&self) -> impl Iterator<Item = &String> {
         self.move_plan.iter().chain(&self.join_plan)

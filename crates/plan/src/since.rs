@@ -402,4 +402,6 @@ changes! {
     NAMED_MAINTENANCE = 8 => names_failed_maintenance;
     /// The record of a service says where each of its entry points leads.
     ENTRY_POINTS = 8 => records_entry_points;
+    /// A service can have `failover: watch`.
+    WATCHING = 8 => watches_services;
 }

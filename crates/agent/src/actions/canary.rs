@@ -30,8 +30,12 @@ fn count(output: ActionOutput) -> Option<u64> {
 
 /// The built-in driver whose canary this call is.
 fn driver_of(call: &Call) -> Option<&str> {
+    baton_plan::canary::driver_of(script_of(call)?)
+}
+
+fn script_of(call: &Call) -> Option<&str> {
     let Call::Process { argv, .. } = call else { return None };
-    baton_plan::canary::driver_of(argv.get(2)?)
+    argv.get(2).map(String::as_str)
 }
 
 /// The requests to one server.
@@ -80,7 +84,7 @@ impl NativeCanary {
         let answer = match &mut connection.kind {
             Kind::Http(kept) => kept.send().await.map(count),
             Kind::Postgres(kept) => kept.send().await.map(count),
-            Kind::Driver(client) => client.send().await.map(Some),
+            Kind::Driver(client) => client.send().await,
         };
         let count = answer.map_err(|error| masked(error, &connection.secrets))?;
         // The request comes first, so that a frozen server always has one: its late commit tells `follow` of the freeze.
@@ -102,7 +106,14 @@ impl NativeCanary {
     }
 
     fn variables(&self, secrets: &Secrets) -> BTreeMap<String, String> {
-        self.environment.clone().into_iter().chain(secrets.variables().iter().cloned()).collect()
+        let only_reads = script_of(&self.call).is_some_and(baton_plan::canary::only_reads);
+        let mode = (baton_plan::managed::WATCHED.to_owned(), only_reads.to_string());
+        self.environment
+            .clone()
+            .into_iter()
+            .chain(secrets.variables().iter().cloned())
+            .chain([mode])
+            .collect()
     }
 
     async fn connect(&self) -> Result<Connection, RequestError> {

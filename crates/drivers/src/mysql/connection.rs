@@ -65,7 +65,7 @@ impl Connection {
         let options = || OptsBuilder::default().socket(Some(socket.to_string_lossy()));
         match Connection::open(options(), values.get("user"), values.variable(PASSWORD)).await {
             // A new server has only this user.
-            Err(failure) if failure.cause == Cause::Refused => {
+            Err(failure) if failure.cause == Cause::Refused && !values.is_watching() => {
                 Connection::open(options(), "root", "").await.map_err(|_| failure)
             }
             opened => opened,
@@ -126,6 +126,10 @@ impl Connection {
         );
         let count = self.query(&sql).await?.pop().and_then(|row| row.number("count").ok());
         count.ok_or_else(|| Failure::new(Cause::Failed, "an earlier write has not been committed"))
+    }
+
+    pub(crate) async fn is_writable(&mut self) -> Result<bool, Failure> {
+        Ok(self.query("SELECT 1 FROM DUAL WHERE NOT @@read_only").await?.pop().is_some())
     }
 
     /// The server counts and logs each client that leaves without this.

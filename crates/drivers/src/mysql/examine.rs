@@ -14,7 +14,8 @@ use super::session::Session;
 use super::side::Side;
 use crate::exit::refuse;
 use crate::failure::{Cause, has_cause};
-use crate::findings::{of_unit, of_versions, require_accepted, when};
+use crate::fields::Fields;
+use crate::findings::{not_examined, of_unit, of_versions, require_accepted, when};
 use crate::host::daemon::Daemon;
 use crate::host::{boot_guard, files, owner, unit};
 use crate::relays;
@@ -24,25 +25,35 @@ const MIN_VERSION: [u16; 3] = [8, 0, 17];
 const MIN_FREE_BYTES: u64 = 16 << 20;
 /// A server with very many tables needs seconds to list them.
 const LISTING_TIMEOUT: Duration = Duration::from_secs(20);
+const OF_REPLICATION: &str = include_str!("replication.sql");
+const OF_ADMINISTRATOR: [&str; 6] = ["clone", "engines", "memory-tables", "plugins", "privileges", "users"];
 
 /// A copy is compared with its primary, so this fails without one, and the earlier findings stand.
 pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
-    if side.values.has(IS_NEW) {
-        return Ok(Vec::new());
-    }
     let (values, session) = (&side.values, &mut Session::local(side)?);
-    let own = read_server(session)?;
+    let grants = Server::new(Fields::default(), Vec::new(), session.column("SHOW GRANTS")?);
+    let lacking = findings::of_grants(values, &grants);
+    if values.has(IS_NEW) {
+        return Ok(Vec::from_iter(lacking));
+    }
+    let is_limited = values.is_watching() && lacking.is_some();
+    let read = if is_limited { read_settings } else { read_server };
+    let own = read(session)?;
     let mut all = of_setup(side, &own)?;
     all.extend(findings::of_server(values, &own));
-    all.extend(findings::of_grants(values, &own));
+    all.extend(if is_limited {
+        Some(not_examined(&OF_ADMINISTRATOR, "a user with all privileges"))
+    } else {
+        lacking
+    });
     all.extend(relays::find(values, &sockets(&own)));
     all.extend(of_host(side, own.settings.get("datadir").as_ref())?);
     if !values.is_primary()? {
-        let primary = read_server(&mut Session::remote(side, &values.primary()?)?)?;
+        let primary = read(&mut Session::remote(side, &values.primary()?)?)?;
         all.extend(findings::of_copy(&own, &primary)?);
         all.extend(of_versions(own.settings.get("version"), primary.settings.get("version")));
         all.extend(
-            findings::clone_obstacle(values, &own, &primary)?
+            if is_limited { None } else { findings::clone_obstacle(values, &own, &primary)? }
                 .map(|text| Finding::new(Risk, "clone", &format!("it could not get a new copy: {text}"))),
         );
     } else if let Ok(copy) = values.standby()
@@ -75,12 +86,21 @@ pub(super) fn require_first_setup(side: &Side, session: &mut Session) -> Result<
 }
 
 pub(super) fn read_server(session: &mut Session) -> Result<Server> {
+    read_with(session, &[OF_REPLICATION, include_str!("examine.sql")].join(";\n"))
+}
+
+/// What a login that may only monitor can see.
+fn read_settings(session: &mut Session) -> Result<Server> {
+    read_with(session, OF_REPLICATION)
+}
+
+fn read_with(session: &mut Session, objects: &str) -> Result<Server> {
     let mut settings = session.show("SHOW GLOBAL VARIABLES")?;
     if settings.get("version").contains("MariaDB") || settings.version("version")? < MIN_VERSION {
         refuse!("the server has version {}, and Baton needs MySQL 8.0.17 or later", settings.get("version"));
     }
     settings.0.append(&mut session.log_status()?.0);
-    let objects = session.rows_while(include_str!("examine.sql"), within(LISTING_TIMEOUT))?;
+    let objects = session.rows_while(objects, within(LISTING_TIMEOUT))?;
     Ok(Server::new(settings, objects, session.column("SHOW GRANTS")?))
 }
 

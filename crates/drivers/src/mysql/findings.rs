@@ -63,7 +63,7 @@ const PRIVILEGES: [&str; 13] = [
 pub(super) struct Server {
     /// With the filters of its binary log.
     pub(super) settings: Fields,
-    /// The rows of `examine.sql`.
+    /// The rows of `replication.sql` and `examine.sql`.
     objects: Vec<Fields>,
     /// The lines of `SHOW GRANTS` for the login that has read all this.
     pub(super) grants: Vec<String>,
@@ -218,7 +218,7 @@ pub(super) fn of_server(values: &Values, own: &Server) -> Vec<Finding> {
 
 pub(super) fn of_grants(values: &Values, own: &Server) -> Option<Finding> {
     let missing = PRIVILEGES.into_iter().filter(|name| !own.has_privilege(name));
-    about(Risk, "privileges", missing.map(str::to_owned).collect(), |names| {
+    about(Risk, baton_plan::finding::PRIVILEGES, missing.map(str::to_owned).collect(), |names| {
         format!(
             "the user {} lacks {names}, so a move or a new copy may fail; use GRANT ALL ON *.*",
             values.get("user")

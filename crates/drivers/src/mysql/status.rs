@@ -20,14 +20,19 @@ use crate::host::files;
 use crate::lineage;
 
 /// The transaction that the applier works on, or its last one if it is stopped.
-const UNAPPLIED: &str = "SELECT COALESCE(TIMESTAMPDIFF(SECOND, COALESCE(MIN(IF(applying_transaction <> '', applying_transaction_immediate_commit_timestamp, NULL)), \
+pub(super) const UNAPPLIED: &str = "SELECT COALESCE(TIMESTAMPDIFF(SECOND, COALESCE(MIN(IF(applying_transaction <> '', applying_transaction_immediate_commit_timestamp, NULL)), \
     MAX(IF(service_state = 'OFF', last_applied_transaction_immediate_commit_timestamp, NULL))), NOW(6)), 0) \
     FROM performance_schema.replication_applier_status_by_worker WHERE channel_name = ''";
 const RESCUABLE: &str =
     "CASE WHEN @@binlog_encryption THEN 'none' WHEN @@sync_binlog <> 1 THEN 'most' ELSE 'all' END";
 
 pub(super) fn status(side: &Side) -> Result<Outputs> {
-    match of_running(side) {
+    or_absent(side, of_running(side))
+}
+
+/// The answer of a server that runs, or else the role of one that does not.
+pub(super) fn or_absent(side: &Side, answer: Result<Outputs>) -> Result<Outputs> {
+    match answer {
         Err(error) if has_cause(&error, &[Cause::Starting]) => Ok(vec![("role", "starting".to_owned())]),
         Err(error) if has_cause(&error, &[Cause::Absent]) => {
             let address = side.values.address()?;

@@ -23,9 +23,13 @@ const FUNCTION_LIBRARIES: &str = "ARRAY(SELECT DISTINCT probin FROM pg_proc WHER
 const LOGIN_LIBRARIES: &str = "ARRAY(SELECT current_setting('session_preload_libraries') UNION
     SELECT split_part(setting, '=', 2) FROM pg_db_role_setting, unnest(setconfig) setting WHERE starts_with(setting, 'session_preload_libraries='))";
 
-pub(super) fn find(side: &Side, own: &Session, primary: &Session) -> Result<Vec<Finding>> {
-    let mut all = of_databases(side, own, primary)?;
-    all.extend(of_access(side, own, primary)?);
+pub(super) fn find(
+    side: &Side,
+    (own, primary): (&Session, &Session),
+    is_superuser: bool,
+) -> Result<Vec<Finding>> {
+    let mut all = of_databases(side, own, primary, is_superuser)?;
+    all.extend(if is_superuser { of_access(side, own, primary)? } else { None });
     all.extend(of_room(side, own, primary)?);
     Ok(all)
 }
@@ -50,7 +54,7 @@ fn has_library(session: &Session, name: &str) -> Result<bool> {
 }
 
 /// A standby has the catalogues too, and a session there keeps nobody from dropping or copying a database.
-fn of_databases(side: &Side, own: &Session, primary: &Session) -> Result<Vec<Finding>> {
+fn of_databases(side: &Side, own: &Session, primary: &Session, is_superuser: bool) -> Result<Vec<Finding>> {
     let lists: Vec<String> = own.get(LOGIN_LIBRARIES)?;
     let (mut tables, mut libraries) =
         (Vec::new(), BTreeSet::from_iter(lists.iter().flat_map(|list| findings::split_list(list))));
@@ -69,7 +73,7 @@ fn of_databases(side: &Side, own: &Session, primary: &Session) -> Result<Vec<Fin
         }
     }
     let mut missing = Vec::new();
-    for name in libraries {
+    for name in libraries.into_iter().filter(|_| is_superuser) {
         if !has_library(own, &name)? && has_library(primary, &name)? {
             missing.push(name.trim_start_matches("$libdir/").to_owned());
         }

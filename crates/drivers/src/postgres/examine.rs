@@ -1,4 +1,4 @@
-//! The verb `examine`. It collects facts. It changes only Baton's copy of a password that has been replaced,
+//! The verb `examine`. It collects facts. Unless it watches, it changes only Baton's copy of a password that has been replaced,
 //! the mark of a partial segment that jams the archiver, and the files that Baton has left.
 
 use std::fs;
@@ -6,7 +6,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 
 use anyhow::{Result, ensure};
-use baton_plan::finding::{Finding, FindingKind, IS_NEW};
+use baton_plan::finding::{Finding, FindingKind, IS_NEW, PRIVILEGES};
 use rustix::fs::{Access, access};
 use rustix::io::Errno;
 use rustix::process::Signal;
@@ -22,7 +22,7 @@ use super::side::{REFUSED_MODE, STANDBY_SIGNAL, Side};
 use super::{leftovers, slots};
 use crate::call::{Address, Outputs};
 use crate::exit::one_line;
-use crate::findings::{about, of_rival, when};
+use crate::findings::{about, not_examined, of_rival, when};
 use crate::host::process::Process;
 use crate::host::unit::{Unit, has_systemd};
 use crate::host::{boot_guard, files};
@@ -30,36 +30,45 @@ use crate::pgbouncer::settings::SOCKET_PREFIX;
 use crate::relays;
 
 const PROGRAMS: [&str; 6] = ["postgres", "psql", "pg_ctl", "pg_controldata", "pg_basebackup", "pg_rewind"];
+const OF_SUPERUSER: [&str; 7] =
+    ["access", "extensions", "libraries", "pending-limits", "pending-restart", "pg_hba", "replication"];
 
 pub(super) fn examine(side: &Side) -> Result<Outputs> {
     let findings = find(side)?;
     if !side.values.has(IS_NEW)
+        && !side.values.is_watching()
         && (side.is_receiving() || !side.file(STANDBY_SIGNAL).exists())
         && let Err(error) = leftovers::remove_files(side)
     {
         eprintln!("warning: {error:#}");
     }
-    Ok(crate::findings::outputs(findings))
+    Ok(crate::findings::outputs(&side.values, findings))
 }
 
 /// A standby is compared with its primary, so this fails without one, and the earlier findings stand.
 pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
     if side.values.has(IS_NEW) {
-        return Ok(Vec::from_iter(rival(side)));
+        return Ok(rival(side).into_iter().chain(of_login(side)).collect());
     }
     side.require_database()?;
     side.require_visible_server()?;
     ensure!(side.server()?.is_some(), "no server runs in {side}");
     let session = Session::local(side)??;
     let own = read_server(side, &session)?;
-    if let Err(error) = Launcher::record_directory(side, own.settings.get("config_file").as_ref()) {
+    let (may_write, is_superuser) = (!side.values.is_watching(), own.is_superuser());
+    if may_write
+        && let Err(error) = Launcher::record_directory(side, own.settings.get("config_file").as_ref())
+    {
         eprintln!("warning: {error:#}");
     }
     let launcher = Launcher::find(side)?;
     let mut all = of_host(&launcher)?;
     all.extend(rival(side));
     all.extend(of_main_file(&launcher, own.settings.get("config_file")));
-    all.extend(missing_libraries(&launcher, &session)?);
+    match is_superuser {
+        true => all.extend(missing_libraries(&launcher, &session)?),
+        false => all.push(not_examined(&OF_SUPERUSER, "a superuser")),
+    }
     all.extend(findings::of_server(side, &own)?);
     all.extend(relays::find(&side.values, &sockets(side, &own)));
     all.extend(of_archive(side, &session, &own)?);
@@ -67,10 +76,11 @@ pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
         let address = side.values.primary()?;
         let primary = Session::open(side, &address)?;
         all.extend(findings::of_copy(side, &own, &read_server(side, &primary)?)?);
-        all.extend(compare::find(side, &session, &primary)?);
-        all.extend(replication(side, &address)?);
+        all.extend(compare::find(side, (&session, &primary), is_superuser)?);
+        all.extend(if is_superuser { replication(side, &address)? } else { None });
         let login = Conninfo::parse(own.settings.get(CONNINFO))?;
-        if side.file(PASSFILE).exists()
+        if may_write
+            && side.file(PASSFILE).exists()
             && is_superusers(side, &login)
             && let Some(password) = Conninfo::of_driver(side, &address).get("password")
         {
@@ -88,10 +98,15 @@ pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
                 ),
             ));
         }
-    } else if let Ok(copy) = side.values.standby() {
+    } else if is_superuser && let Ok(copy) = side.values.standby() {
         all.extend(replication(side, &copy)?);
     }
     Ok(all)
+}
+
+fn of_login(side: &Side) -> Option<Finding> {
+    let check = || read_server(side, &Session::local(side)??);
+    check().err().map(|error| risk(PRIVILEGES, &format!("{error:#}")))
 }
 
 fn sockets(side: &Side, own: &Server) -> Vec<PathBuf> {
@@ -133,7 +148,7 @@ fn of_main_file(launcher: &Launcher<'_>, used: &str) -> Option<Finding> {
 fn of_archive(side: &Side, session: &Session, own: &Server) -> Result<Vec<Finding>> {
     let failing: Vec<String> = session.get("ARRAY(SELECT last_failed_wal FROM pg_stat_archiver WHERE last_failed_time > greatest(last_archived_time, now() - interval '90s') AND NOT pg_is_in_recovery())")?;
     let stuck = match failing.first() {
-        Some(file) if !skip_partial(side, file) => Some(of_failing_file(file)),
+        Some(file) if side.values.is_watching() || !skip_partial(side, file) => Some(of_failing_file(file)),
         _ => None,
     };
     let gap = find_unarchived(side).filter(|_| own.settings.get("archive_mode") == "on").map(|folder| {
@@ -173,12 +188,15 @@ fn of_failing_file(file: &str) -> Finding {
 
 fn read_server(side: &Side, session: &Session) -> Result<Server> {
     let settings = session.settings()?;
+    let (user, is_superuser) = (side.values.get("user"), settings.get("is_superuser") == "on");
+    ensure!(is_superuser || side.values.is_watching(), "{user} is no superuser; correct the value user");
     ensure!(
-        settings.get("is_superuser") == "on",
-        "{} is no superuser; correct the value user",
-        side.values.get("user")
+        !settings.get("data_directory").is_empty(),
+        "{user} cannot read the settings; grant pg_monitor to it"
     );
-    Ok(Server { settings, slots: slots::list(session)?, ..session.row(include_str!("sql/examine.sql"))? })
+    let of_files = if is_superuser { include_str!("sql/files.sql") } else { "SELECT" };
+    let sql = format!("SELECT * FROM ({}) own, ({of_files}) files", include_str!("sql/examine.sql"));
+    Ok(Server { settings, slots: slots::list(session)?, ..session.row(&sql)? })
 }
 
 fn risk(name: &str, text: &str) -> Finding {

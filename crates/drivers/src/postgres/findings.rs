@@ -20,15 +20,23 @@ pub(super) struct Server {
     pub(super) is_standby: bool,
     pub(super) is_paused: bool,
     pub(super) subscriptions: Vec<String>,
+    #[serde(default)]
     pub(super) wrong_lines: Vec<String>,
     pub(super) inner_tablespaces: Vec<String>,
     /// The settings that wait for a restart.
+    #[serde(default)]
     pub(super) pending: Fields,
     pub(super) senders: u64,
     #[serde(skip)]
     pub(super) settings: Fields,
     #[serde(skip)]
     pub(super) slots: Vec<Slot>,
+}
+
+impl Server {
+    pub(super) fn is_superuser(&self) -> bool {
+        self.settings.get("is_superuser") == "on"
+    }
 }
 
 pub(super) fn split_list(setting: &str) -> Vec<String> {

@@ -75,7 +75,7 @@ impl Side {
 
     /// Among three or more sides, each copy connects under the name of its region, and with a slot of that name.
     pub(super) fn names_copies(&self) -> bool {
-        self.values.list("sides").len() > 2
+        self.values.list("sides").len() > 2 && !self.values.is_watching()
     }
 
     /// Whether Baton chooses the names of all standbys. A pair needs that once an earlier host could confirm commits.

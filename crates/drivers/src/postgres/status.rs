@@ -119,7 +119,9 @@ pub(super) fn status(side: &Side) -> Result<Outputs> {
         return Ok(role("stopped"));
     }
     // No other verb is sure to run after one that was cancelled.
-    if let Err(error) = leftovers::remove_settings(side) {
+    if !side.values.is_watching()
+        && let Err(error) = leftovers::remove_settings(side)
+    {
         eprintln!("warning: {error:#}");
     }
     match side.phase()? {
@@ -217,6 +219,7 @@ fn of_running(side: &Side, session: &Session) -> Result<Outputs> {
     }
     // No other verb runs while a side is away, or during a pause.
     if answer.has_slots
+        && !side.values.is_watching()
         && let Err(error) = slots::limit(side, session)
     {
         outputs.push(("warning", format!("a slot of Baton's may fill the disk: {error:#}")));

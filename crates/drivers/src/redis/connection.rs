@@ -66,7 +66,7 @@ impl Connection {
         Ok(redis::parse_redis_value_async(&mut Default::default(), &mut answer).await?.extract_error()?)
     }
 
-    /// Whether a server takes writes, as a client with the values of its side finds it. Any user may send `HELLO`.
+    /// Whether a server takes writes, as a client with the values of its side finds it.
     pub(crate) async fn finds_primary(side: &BTreeMap<String, String>, password: &str) -> Option<bool> {
         let values = Values::of(
             &Vec::from_iter(side.iter().map(|(name, value)| (name.as_str(), value.as_str()))),
@@ -74,8 +74,13 @@ impl Connection {
         );
         let mut connection =
             Connection::by_tcp(&values, &values.address().ok()?, values.get("client-user")).await.ok()?;
-        let facts: BTreeMap<String, Value> = connection.ask(&["HELLO", "2"]).await.ok()?;
-        Some(*facts.get("role")? == Value::BulkString(b"master".into()))
+        connection.is_primary().await.ok()
+    }
+
+    /// Any user may send `HELLO`.
+    pub(crate) async fn is_primary(&mut self) -> Result<bool, Failure> {
+        let facts: BTreeMap<String, Value> = self.ask(&["HELLO", "2"]).await?;
+        Ok(facts.get("role") == Some(&Value::BulkString(b"master".into())))
     }
 
     /// The request of the canary.

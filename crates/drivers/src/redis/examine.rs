@@ -2,13 +2,13 @@
 
 use anyhow::Result;
 use baton_plan::finding::FindingKind::{Risk, Unfit};
-use baton_plan::finding::{Finding, IS_NEW};
+use baton_plan::finding::{Finding, IS_NEW, PRIVILEGES};
 
 use super::findings::{self, Server};
 use super::session::Session;
 use super::side::{FOLLOW_NOBODY, Side};
 use crate::failure::{Cause, has_cause, has_code};
-use crate::findings::{about, of_rival, of_unit, require_accepted, when};
+use crate::findings::{about, not_examined, of_rival, of_unit, require_accepted, when};
 use crate::host::daemon::Daemon;
 use crate::host::{boot_guard, files, owner};
 use crate::relays;
@@ -30,7 +30,8 @@ const OFTEN_RENAMED: [&str; 7] = ["FLUSHALL", "FLUSHDB", "KEYS", "DEBUG", "SHUTD
 pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
     let session = &mut Session::local(side)?;
     if side.values.has(IS_NEW) {
-        return rival(session).map(Vec::from_iter);
+        let missing = about(Unfit, PRIVILEGES, missing_commands(side, session)?, describe_missing);
+        return Ok(rival(session)?.into_iter().chain(missing).collect());
     }
     let own = read_server(session)?;
     let mut all = of_setup(side, session, &own)?;
@@ -126,11 +127,17 @@ fn of_setup(side: &Side, session: &mut Session, own: &Server) -> Result<Vec<Find
             Some(finding) if is_same && side.unit()?.is_none() => Some(finding),
             _ => None,
         },
-        about(Unfit, "commands", missing_commands(side, session)?, |names| {
-            format!("Baton cannot run {names}; remove the rename-command, or give Baton's user all commands")
-        }),
+        side.lack_of_socket().map(|text| Finding::new(Unfit, "unixsocket", &text)),
+        match side.values.is_watching() {
+            true => Some(not_examined(&["commands"], "a transaction with commands that write")),
+            false => about(Unfit, "commands", missing_commands(side, session)?, describe_missing),
+        },
     ];
     Ok(findings::of_setup(&side.values, own)?.into_iter().chain(of_host.into_iter().flatten()).collect())
+}
+
+fn describe_missing(names: &str) -> String {
+    format!("Baton cannot run {names}; remove the rename-command, or give Baton's user all commands")
 }
 
 /// No setting shows a `rename-command`.

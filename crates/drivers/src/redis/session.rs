@@ -19,6 +19,9 @@ pub(super) struct Session(BlockingClient<Connection>);
 
 impl Session {
     pub(super) fn local(side: &Side) -> Result<Session> {
+        if side.lack_of_socket().is_some() {
+            return Session::remote(side, &side.values.address()?);
+        }
         BlockingClient::open(side.socket.display(), Connection::by_socket(&side.values, &side.socket))
             .map(Session)
     }

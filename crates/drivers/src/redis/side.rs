@@ -43,15 +43,24 @@ impl Side {
         if !directives.get("dir").starts_with('/') {
             refuse!("{name} has no dir that begins with /; add one, and restart the server");
         }
-        let Some(socket) =
-            [values.get("socket"), directives.get("unixsocket")].into_iter().find(|path| !path.is_empty())
-        else {
-            refuse!(
-                "{name} has no unixsocket, which Baton needs while the port is closed; add one, and restart the server"
-            );
-        };
-        let socket = Path::new(directives.get("dir")).join(socket);
-        Ok(Side { config: name.into(), socket, directives, values: values.with_defaults(&DEFAULTS) })
+        let socket =
+            [values.get("socket"), directives.get("unixsocket")].into_iter().find(|path| !path.is_empty());
+        let socket = socket.map(|path| Path::new(directives.get("dir")).join(path)).unwrap_or_default();
+        let side = Side { config: name.into(), socket, directives, values: values.with_defaults(&DEFAULTS) };
+        match side.lack_of_socket() {
+            Some(text) if !side.values.is_watching() => Err(refusal(text)),
+            _ => Ok(side),
+        }
+    }
+
+    /// A watched server needs none, because nothing closes its port.
+    pub(super) fn lack_of_socket(&self) -> Option<String> {
+        self.socket.as_os_str().is_empty().then(|| {
+            format!(
+                "{} has no unixsocket, which Baton needs while the port is closed; add one, and restart the server",
+                self.config.display()
+            )
+        })
     }
 
     /// The file that a directive names.

@@ -12,7 +12,12 @@ use crate::host::daemon::Daemon;
 use crate::lineage;
 
 pub(super) fn status(side: &Side) -> Result<Outputs> {
-    match of_running(side) {
+    or_absent(side, of_running(side))
+}
+
+/// The answer of a server that runs, or else the role of one that does not.
+pub(super) fn or_absent(side: &Side, answer: Result<Outputs>) -> Result<Outputs> {
+    match answer {
         Err(error) if has_cause(&error, &[Cause::Starting]) => Ok(vec![("role", "starting".to_owned())]),
         Err(error) if has_cause(&error, &[Cause::Absent]) => {
             let address = side.values.address()?;

@@ -10,6 +10,7 @@ mod service;
 mod trigger;
 
 pub(super) use self::managed::advice_for_value;
+pub(crate) use self::managed::driver_changes;
 use super::fields::Fields;
 use super::header::{self, Kind};
 use crate::automation::{About, Automation};

@@ -44,8 +44,8 @@ pub(crate) static SERVICE_SPEC: Object = Object {
         ),
         key(
             "failover",
-            Word(&["automatic", "ask"]),
-            "With `sides`: whether Baton moves the service by itself, or proposes each move. Default: ask.",
+            Word(&["automatic", "ask", "watch"]),
+            "With `sides`: whether Baton moves the service by itself, proposes each move, or changes nothing and reports what it would have done. Default: ask.",
         ),
         key("objectives", Shape::Object(&MANAGED_OBJECTIVES), "With `sides`: how much a failover may lose."),
         key(

@@ -38,7 +38,8 @@ pub(in crate::check) fn as_plan(document: &Node) -> Option<Node> {
     let own = nodes.child_node("canary");
     let mut request = nodes.copy_entries(&[&ACTIONS[..], &["with"]].concat(), Some("canary"));
     if request.is_empty() && !own.is_some_and(|own| matches!(own.value, Value::Bool(false, _))) {
-        let Value::Map(entries) = driver_canary(nodes.child_node("uses")?.text()?)?.value else {
+        let is_watching = nodes.child_node("failover").and_then(Node::text).map(str::trim) == Some("watch");
+        let Value::Map(entries) = driver_canary(nodes.child_node("uses")?.text()?, is_watching)?.value else {
             return None;
         };
         request = entries;

@@ -12,6 +12,7 @@ use std::collections::BTreeSet;
 use self::drivers::Driver;
 pub(in crate::check) use self::drivers::advice_for_value;
 pub(super) use self::drivers::driver_canary;
+pub(crate) use self::drivers::driver_changes;
 use self::verbs::Verbs;
 pub(super) use self::verbs::with_variables;
 use super::service::{self, MIN_INTERVAL_MS};
@@ -51,6 +52,13 @@ const MAX_RESCUE_MS: u64 = 60_000;
 /// The margin of the lease, and an election.
 const FENCE_DELAY_MS: u64 = 3000;
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Failover {
+    Watch,
+    Ask,
+    Automatic,
+}
+
 pub(super) fn read(spec: Field<'_>, about: Option<About>, hosts: &UsedHosts) -> Option<Service> {
     let fields = spec.fields(&SERVICE_SPEC)?;
     for (key, field) in DERIVED_KEYS.into_iter().filter_map(|key| Some((key, fields.get(key)?))) {
@@ -63,19 +71,23 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, hosts: &UsedHosts) -> 
     if name.is_some_and(|name| !is_name(&Job::Synchronize.plan(name))) {
         fields.report("the name is too long for the plans of the service", "shorten `metadata.name`");
     }
-    let words = [("automatic", true), ("ask", false)];
-    let is_automatic = optional(fields.get("failover").map(|field| read_keyword(field, &words)));
+    let words = [("automatic", Failover::Automatic), ("ask", Failover::Ask), ("watch", Failover::Watch)];
+    let failover = fields.get("failover").map_or(Some(Failover::Ask), |field| read_keyword(field, &words));
+    let is_watched = failover == Some(Failover::Watch);
     let interval_ms = fields.get("every").map_or(Some(DEFAULT_INTERVAL_MS), interval);
     let mut needs = service::needs(&fields, name)?;
     let beside = optional(fields.get("beside").map(|field| service::other_service(field, name)))?;
     needs.extend(beside.clone().filter(|beside| !needs.contains(beside)));
 
-    let driver = optional(fields.get("uses").map(Driver::find))?;
+    let driver = optional(fields.get("uses").map(|field| Driver::find(field, is_watched)))?;
     let has_verb = |verb: &str| {
         driver.as_ref().is_some_and(|driver| driver.command(verb, |_| true).is_some())
             || fields.get("commands").is_some_and(|commands| commands.node.child_node(verb).is_some())
     };
     let (has_data, is_active_active) = (has_verb("promote"), has_verb("drain") || has_verb("admit"));
+    if let Some(field) = fields.get("failover").filter(|_| is_watched && !has_data) {
+        field.report_at_key("Baton watches only services with data", "write `failover: ask`");
+    }
     let sides = sides::read(&fields, driver.as_ref(), has_data, hosts)?;
     if is_active_active {
         check_active_active(&fields, &sides);
@@ -85,7 +97,7 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, hosts: &UsedHosts) -> 
     let (lease_ms, rpo_ms) = protection(&fields, &sides, has_data, interval_ms?)?.unzip();
 
     let about = about?;
-    let managed = Managed {
+    let mut managed = Managed {
         status: verbs.probe("status", &about.name)?,
         examine: verbs.probe("examine", &about.name),
         rescue: rescue(&fields, &verbs, &about.name)?,
@@ -96,15 +108,20 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, hosts: &UsedHosts) -> 
         has_running_spares: spare(&fields, has_data || is_active_active)?,
         interval_ms: interval_ms?,
         plans: plans::generate(&about, &sides, &verbs, lease_ms),
-        is_automatic: is_automatic?.unwrap_or(false),
+        is_automatic: failover? != Failover::Ask,
+        is_watched,
         sides,
         rpo_ms,
         beside,
         driver: Some(driver.map_or_else(|| managed::Driver::new(None, &[]), |driver| driver.stored())),
     };
+    if is_watched {
+        managed = without_effects(managed);
+    }
     let regions = Vec::from_iter(managed.sides.iter().map(|side| side.region.clone()));
     Some(Service {
-        move_plan: Some(if is_active_active { Job::Drain } else { Job::Move }.plan(&about.name)),
+        move_plan: (!is_watched)
+            .then(|| if is_active_active { Job::Drain } else { Job::Move }.plan(&about.name)),
         join_plan: is_active_active.then(|| Job::Admit.plan(&about.name)),
         about,
         active: BTreeSet::from_iter(
@@ -120,6 +137,12 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, hosts: &UsedHosts) -> 
         managed: Some(Box::new(managed)),
         canary: None,
     })
+}
+
+/// The whole file is checked, so that only one word changes when Baton takes charge.
+fn without_effects(managed: Managed) -> Managed {
+    let (plans, poolers) = Default::default();
+    Managed { plans, poolers, rescue: None, guard: None, release: None, locate: None, ..managed }
 }
 
 fn check_active_active(fields: &Fields<'_>, sides: &[ManagedSide]) {

@@ -4,7 +4,7 @@ use crate::check::field::Field;
 use crate::check::param;
 use crate::check::report::Diagnostics;
 use crate::check::values::read_keyword;
-use crate::document::{self, Node};
+use crate::document::{self, Node, Value};
 use crate::managed::{self, Capability, ManagedSide};
 use crate::nearest::is_same;
 use crate::plan::Param;
@@ -25,12 +25,26 @@ pub(super) struct Driver {
     name: &'static str,
     pub(super) params: Vec<Param>,
     file: Node,
+    /// The commands under `watch` replace the usual ones.
+    is_watching: bool,
 }
 
 /// The request that the driver with this name brings.
-pub(in crate::check::automation) fn driver_canary(name: &str) -> Option<Node> {
-    let (_, source) = DRIVERS.iter().find(|(own, _)| *own == name)?;
-    document::parse(source).ok()?.child_node("canary").cloned()
+pub(in crate::check::automation) fn driver_canary(name: &str, is_watching: bool) -> Option<Node> {
+    let file = file_of(name)?;
+    if is_watching { file.child_node("watch")? } else { &file }.child_node("canary").cloned()
+}
+
+/// What the driver with this name changes on its servers, in sentences.
+pub(crate) fn driver_changes(name: &str) -> Vec<String> {
+    match file_of(name).as_ref().and_then(|file| file.child_node("changes")).map(|node| &node.value) {
+        Some(Value::List(items)) => items.iter().filter_map(Node::text).map(str::to_owned).collect(),
+        _ => Vec::new(),
+    }
+}
+
+fn file_of(name: &str) -> Option<Node> {
+    document::parse(DRIVERS.iter().find(|(own, _)| *own == name)?.1).ok()
 }
 
 /// Where to write a key that some driver takes as a value.
@@ -44,14 +58,15 @@ pub(in crate::check) fn advice_for_value(key: &str) -> Option<String> {
 
 impl Driver {
     /// The driver that `uses` names.
-    pub(super) fn find(uses: Field<'_>) -> Option<Driver> {
-        Driver::parse(read_keyword(uses, &DRIVERS.map(|driver| (driver.0, driver)))?)
+    pub(super) fn find(uses: Field<'_>, is_watching: bool) -> Option<Driver> {
+        let driver = Driver::parse(read_keyword(uses, &DRIVERS.map(|driver| (driver.0, driver)))?)?;
+        Some(Driver { is_watching, ..driver })
     }
 
     fn parse((name, source): (&'static str, &str)) -> Option<Driver> {
         let file = document::parse(source).ok()?;
         let params = param::read(Field::top(file.child_node("params")?, &Diagnostics::default()));
-        Some(Driver { name, params, file })
+        Some(Driver { name, params, file, is_watching: false })
     }
 
     /// The form in which a service stores it.
@@ -76,7 +91,10 @@ impl Driver {
     /// One of its commands. `has_value` says whether a parameter is given, because `onlyWith` can require that.
     pub(super) fn command(&self, verb: &str, has_value: impl Fn(&str) -> bool) -> Option<&Node> {
         let needed = self.file.child_node("onlyWith").and_then(|verbs| verbs.child_node(verb)?.text());
-        self.file.child_node("commands")?.child_node(verb).filter(|_| needed.is_none_or(has_value))
+        let of_watch = self.file.child_node("watch").filter(|_| self.is_watching);
+        let mut lists =
+            of_watch.into_iter().chain([&self.file]).filter_map(|part| part.child_node("commands"));
+        lists.find_map(|list| list.child_node(verb)).filter(|_| needed.is_none_or(has_value))
     }
 }
 
