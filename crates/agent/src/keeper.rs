@@ -9,6 +9,7 @@
 //! | What survives a boot? What do `keeper check` and `keeper open` do? | `journal` |
 //! | Is its journal a copy of another keeper's? | `origin` |
 //! | Whom does it ask, and whom does it answer? | `sources`, `peer` |
+//! | What does it do before it ends? | `leaving` |
 //! | What does it report about missing renewals? | `lapses`, `gaps` |
 //! | Does the server listen, and can clients reach it past the protected ports? | `listeners` |
 //! | Which connections of a closed side stay open, and which are reset? | `host`, `processes` |
@@ -18,6 +19,7 @@ mod host;
 pub(crate) mod journal;
 mod lapses;
 mod learning;
+mod leaving;
 mod listeners;
 mod observe;
 mod origin;
@@ -30,6 +32,7 @@ mod table;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -46,6 +49,7 @@ use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
 
 pub use self::journal::{Protection, check, list, open};
+pub use self::leaving::Stop;
 use self::listeners::{find_unlisted, find_unserved};
 use self::side::Side;
 use self::sources::{Renewal, Sources};
@@ -54,10 +58,6 @@ use crate::data_dir::DataDir;
 const RENEW_INTERVAL: Duration = Duration::from_millis(RENEW_INTERVAL_MS);
 /// News that come together cause one request.
 const MIN_RENEW_INTERVAL: Duration = Duration::from_millis(10);
-/// Baton waits three seconds for a server that has stopped together with its agent, and then needs some round trips.
-const HANDOVER_TIMEOUT: Duration = Duration::from_secs(6);
-/// The time in which a request reaches the leader.
-const CONFIRMATION_TIMEOUT: Duration = Duration::from_millis(300);
 const LISTENER_INTERVAL: Duration = Duration::from_millis(100);
 const REPAIR_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -116,6 +116,8 @@ struct Shared {
     leased: watch::Sender<Option<LeasedSides>>,
     /// Makes the keeper ask before its interval is over.
     news: Notify,
+    /// A person is stopping it.
+    is_leaving: AtomicBool,
 }
 
 impl Shared {
@@ -128,7 +130,7 @@ impl Shared {
 ///
 /// # Errors
 /// If it cannot start, for example without the right to change nftables.
-pub async fn run(config: Config, shutdown: BoxFuture<'_, ()>) -> anyhow::Result<()> {
+pub async fn run(config: Config, shutdown: BoxFuture<'_, Stop>) -> anyhow::Result<()> {
     let home = DataDir::open(&config.data_dir, "keeper")?;
     let unnamed = journal::unnamed_services(home.path(), &config)?;
     let credentials =
@@ -147,6 +149,7 @@ pub async fn run(config: Config, shutdown: BoxFuture<'_, ()>) -> anyhow::Result<
         members: watch::Sender::default(),
         leased: watch::Sender::default(),
         news: Notify::new(),
+        is_leaving: false.into(),
     });
     let listener = TcpListener::bind(config.listen)
         .await
@@ -168,7 +171,7 @@ pub async fn run(config: Config, shutdown: BoxFuture<'_, ()>) -> anyhow::Result<
         () = repair(&shared) => Ok(()),
         () = watch_listeners(&shared) => Ok(()),
         () = learning::follow(&shared, &id, &config) => Ok(()),
-        () = async { shutdown.await; hand_over(&shared).await } => Ok(()),
+        () = async { leaving::leave(&shared, shutdown.await).await } => Ok(()),
     }
 }
 
@@ -189,23 +192,6 @@ pub fn remove_rules(service: &str, region: &str) -> std::io::Result<()> {
     Ok(table::Table::open(service, region, Vec::new())?.remove()?)
 }
 
-/// A host that shuts down stops its server first. The keeper then stays for a moment, because another side can take over
-/// at once if it confirms the end of its permit.
-async fn hand_over(shared: &Shared) {
-    let protected = BTreeSet::from_iter(shared.sides().values().flat_map(Side::protected).copied());
-    let unserved = find_unserved(protected).await.unwrap_or_default();
-    let began = Instant::now();
-    shared.news.notify_one();
-    while began.elapsed() < HANDOVER_TIMEOUT
-        && shared.sides().values().any(|side| side.awaits_successor(&unserved))
-    {
-        sleep(MIN_RENEW_INTERVAL).await;
-    }
-    if shared.sides().values().any(Side::is_revoked) {
-        sleep(CONFIRMATION_TIMEOUT).await;
-    }
-}
-
 async fn renew(shared: &Arc<Shared>, config: &Config) {
     let mut sources = Sources::new(Arc::clone(shared), config);
     let mut unserved = BTreeSet::new();
@@ -222,7 +208,10 @@ async fn renew(shared: &Arc<Shared>, config: &Config) {
             log_failure(service, side.update_journal(&unserved));
             log_failure(service, side.follow_request());
             let timer = log_failure(service, side.start_timer());
-            let (report, peers) = (side.report(&unserved), side.keeper.peers().cloned().collect());
+            let (report, peers) = (
+                side.report(&unserved, shared.is_leaving.load(Ordering::Relaxed)),
+                side.keeper.peers().cloned().collect(),
+            );
             let (misses_leader, answers) = (side.misses_leader(), Arc::default());
             renewals.insert(service.clone(), Renewal { report, timer, peers, answers, misses_leader });
         }

@@ -71,5 +71,6 @@ pub use config::Config;
 pub use drill_marks::Mark;
 pub use footprint::Footprint;
 pub use platform::{Notifier, Platform, Recovered};
+pub use secret::mask;
 pub use step_output::Piece;
 pub use supervisor::supervise;

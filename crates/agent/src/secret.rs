@@ -15,6 +15,7 @@ use base64::engine::general_purpose::{STANDARD_NO_PAD, URL_SAFE_NO_PAD};
 use serde_json::Value;
 
 pub(crate) use sources::KnownSources;
+pub use spelling::mask;
 use spelling::{MASK, MIN_MASKED_IN_WORDS};
 
 use crate::attempt::Call;

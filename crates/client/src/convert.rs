@@ -130,6 +130,8 @@ fn service(file: api::AutomationView) -> Option<Service> {
         poolers: view(wire.poolers),
         entry_points: view(wire.entry_points),
         restart: view(wire.restart),
+        failover: view(wire.failover),
+        watch: view(wire.watch),
         needs: wire.needs,
         can_move: wire.can_move,
         sides: view(wire.sides),

@@ -23,6 +23,7 @@ mod shared;
 mod status;
 mod step;
 mod time;
+mod watch;
 
 pub use access::{
     Access, Administrator, Audit, AuditRecord, Grant, IdentityProvider, Invited, Permit, Revoked,
@@ -63,6 +64,7 @@ pub use status::{
 };
 pub use step::{Approval, AttemptView, Choice, Danger, Doubt, StepView};
 pub use time::{DurationRange, Time};
+pub use watch::{Episode, WatchReport, WatchedOutage};
 
 #[doc(hidden)]
 #[deprecated(note = "use `ChangeResult`")]

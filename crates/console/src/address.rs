@@ -32,6 +32,10 @@ pub(crate) fn service(service: &str) -> String {
     format!("/services/{}", encode(service))
 }
 
+pub(crate) fn watch(service: &str) -> String {
+    format!("{}/watch", self::service(service))
+}
+
 pub(crate) fn plan(plan: &str) -> String {
     format!("/plans/{}", encode(plan))
 }

@@ -28,6 +28,7 @@ mod services;
 mod svg;
 mod table;
 mod track_record;
+mod watch;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -45,6 +46,8 @@ use page_clock::PageClock;
 pub(crate) enum PageId {
     Home,
     Service(String),
+    /// The report about a watched service.
+    Watch(String),
     Runs(runs::RunQuery),
     Run(String),
     Plans,
@@ -60,6 +63,7 @@ impl PageId {
         match self {
             PageId::Run(id) => format!("{}/live", address::run(id)),
             PageId::Service(name) => format!("{}/live", address::service(name)),
+            PageId::Watch(name) => format!("{}/live", address::watch(name)),
             PageId::Plan(name) => format!("{}/live", address::plan(name)),
             PageId::Runs(query) => format!("/live{}", query.address()),
             _ => format!("/live{}", self.section().trim_end_matches('/')),
@@ -69,7 +73,7 @@ impl PageId {
     /// The entry of the navigation bar that the page belongs to.
     pub(crate) fn section(&self) -> &'static str {
         match self {
-            PageId::Home | PageId::Service(_) => "/",
+            PageId::Home | PageId::Service(_) | PageId::Watch(_) => "/",
             PageId::Runs(_) | PageId::Run(_) => "/runs",
             PageId::Plans | PageId::Plan(_) => "/plans",
             PageId::Drills => "/drills",
@@ -92,6 +96,7 @@ impl PageId {
 pub(crate) enum PageData {
     Home(Arc<home::Data>),
     Service(Arc<service::Data>),
+    Watch(Arc<watch::Data>),
     Runs(Arc<runs::Data>),
     Run(run::Data),
     Plans(Arc<plans::Data>),
@@ -113,6 +118,7 @@ impl PageData {
                 let before = if let Some(Self::Service(before)) = before { Some(&**before) } else { None };
                 Self::Service(service::Data::fetch(client, name, before).await?.into())
             }
+            PageId::Watch(name) => Self::Watch(watch::Data::fetch(client, name).await?.into()),
             PageId::Runs(query) => Self::Runs(runs::Data::fetch(client, query).await?.into()),
             PageId::Run(id) => Self::Run(run::Data::new(client.get_run(id, false).await?.into(), &[])),
             PageId::Plans => Self::Plans(plans::Data::fetch(client).await?.into()),
@@ -175,6 +181,7 @@ impl PageData {
             Self::Service(data) => data.render(clock, forms),
             Self::Runs(data) => data.render(clock, forms),
             Self::Run(data) => data.render(clock, forms),
+            Self::Watch(data) => data.render(),
             Self::Plans(data) => data.render(),
             Self::Plan(data) => data.render(forms),
             Self::Drills(data) => data.render(),

@@ -23,6 +23,7 @@ use crate::{forms, guard, live};
 pub(crate) fn router(app: Arc<App>) -> Router {
     Router::new()
         .route("/", page_route(PageId::Home).post(forms::decide_moves))
+        .route("/services/{service}/watch", get(watch))
         .route("/services/{service}", get(service).post(forms::steer_service))
         .route("/runs", get(runs))
         .route("/runs/{run}", get(run).post(forms::decide))
@@ -41,6 +42,7 @@ pub(crate) fn router(app: Arc<App>) -> Router {
         .route("/search", get(search))
         .route("/live", get(live::home))
         .route("/live/{section}", get(live::section))
+        .route("/services/{service}/watch/live", live::named(PageId::Watch))
         .route("/services/{service}/live", live::named(PageId::Service))
         .route("/runs/{run}/live", live::named(PageId::Run))
         .route("/plans/{plan}/live", live::named(PageId::Plan))
@@ -103,6 +105,10 @@ fn picture_route(render: fn(&pages::run::Data) -> String) -> MethodRouter<Arc<Ap
 
 async fn not_found(uri: Uri) -> Response {
     error_page(&Error::NotFound(format!("The console has no page {}.", uri.path())))
+}
+
+async fn watch(State(app): AppState, Path(name): Path<String>, Query(query): Query<PageQuery>) -> Response {
+    app.page(&PageId::Watch(name), query.options()).await
 }
 
 async fn service(State(app): AppState, Path(name): Path<String>, Query(query): Query<PageQuery>) -> Response {

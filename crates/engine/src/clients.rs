@@ -15,3 +15,4 @@ pub use renewal_gaps::{RenewalGap, RenewalGaps};
 pub(crate) use state::EndedRun;
 pub use state::{CanaryFailure, CanaryResult, ClientNews, Clients, Outage, Receipt, SAME_MOMENT_MS};
 pub use trace::{Gap, Span, Trace};
+pub(crate) use unmeasured::Unmeasured;

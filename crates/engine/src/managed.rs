@@ -17,6 +17,7 @@
 //! | `answers` | what an answer of `status` proves: who the primary is, and whose data counts |
 //! | `changes` | what files, runs and people change in the record |
 //! | `topology` | the kinds of managed services |
+//! | `watch` | what Baton would have done for a watched service |
 //! | `next` | the step with which a person continues |
 //! | `orders` | what the pilot and people can ask for |
 
@@ -35,6 +36,7 @@ mod state;
 mod status;
 mod succession;
 mod topology;
+mod watch;
 
 pub(crate) use answers::Surroundings;
 pub use entry_point::{EntryPoint, Observation, PoolerState, Standing, Target};
@@ -47,8 +49,9 @@ pub(crate) use rescue::describe_shortfall;
 pub use rescue::{Transfer, TransferResult};
 pub use restart::{Phase, Restart, RestartEnd, RestartStep, Turn};
 pub use share::{FULL_SHARE, Overload, Share, Traffic};
-pub(crate) use state::{Acceptance, ShareChange};
+pub(crate) use state::{Acceptance, NextFile, ShareChange};
 pub use state::{EndedTask, Examination, ManagedState, Pause, Relation, SideState, StatusFailure, Task};
 pub use status::{Commits, Rescuable, Role, Status};
 pub use succession::{Clearance, Succession};
 pub use topology::Topology;
+pub use watch::{Action, Episode, Fence, Harm, Outcome, Watch, WatchNews};

@@ -8,6 +8,7 @@
 //! | `clients` | where a canary is sent, and when a side last served |
 //! | `leases` | the lease of a service, and its meaning for the record |
 //! | `managed` | a managed service with its lease and agents: its roles, and which side can take over |
+//! | `watch` | the record of a watched service, and its lease, which no keeper enforces |
 //! | `losses` | what a side would lose, and which side loses least |
 //! | `intent` | the changes that steps are expected to make |
 //! | `direction`, `usage` | the values that a run takes from services, and its part of their state |
@@ -28,6 +29,7 @@ pub(crate) mod standing;
 pub(crate) mod state;
 pub(crate) mod usage;
 pub(crate) mod warning;
+pub(crate) mod watch;
 
 pub use managed::{Arrival, ManagedService, Obstacle};
 pub use state::{ServiceState, Services};

@@ -70,6 +70,14 @@ impl Keeper {
         self.timer_ms
     }
 
+    /// Whether it has a timed permit, whose holder could close once this keeper is gone.
+    pub fn is_relied_on(&self) -> bool {
+        self.permit.as_ref().is_some_and(|permit| {
+            let is_needed = |side| side == permit.holder || permit.candidates.contains(side);
+            matches!(permit.grant, Grant::Timed(_)) && permit.side_of(&self.id).is_some_and(is_needed)
+        })
+    }
+
     /// The next request, with these facts about the host.
     pub fn report(&self, host: Status, now_ms: u64) -> Report {
         Report {
@@ -84,6 +92,7 @@ impl Keeper {
             addressee: None,
             lapses: Vec::new(),
             gaps: Vec::new(),
+            is_leaving: false,
         }
     }
 

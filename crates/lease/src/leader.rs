@@ -214,6 +214,8 @@ impl Leader {
             let is_reached =
                 |side: Side| lease.regions().len() == 2 || !missed.contains(&lease.regions()[side]);
             let fit = fit.filter(|side| permit.candidates.contains(side) || is_reached(side));
+            let stays = |side: Side| bound(side).is_none_or(|(_, report)| !report.is_leaving);
+            let fit = fit.filter(|side| stays(side) && stays(permit.holder));
             seen.set_fit(fit, permit.others());
         } else {
             (seen.has_successor, seen.unfit) = (known.has_successor, known.unfit);

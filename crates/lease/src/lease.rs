@@ -385,6 +385,20 @@ impl Lease {
         self.claim(side, now_ms);
     }
 
+    /// Gives the permit to a side at once, and opens all others. That is safe only if no keeper enforces the lease.
+    pub fn transfer(&mut self, side: Side, now_ms: u64) {
+        if self.permit().is_some_and(|permit| permit.holder != side) {
+            let others = self.sides() - side;
+            self.issue(|permit| {
+                (permit.holder, permit.followers, permit.grant) = (side, others, Grant::Untimed)
+            });
+            self.sides.fill(SideState::default());
+            self.seen.holder_answers = None;
+            self.seen.set_fit(Sides::NONE, others);
+            self.advance(now_ms);
+        }
+    }
+
     /// Closes a side, whether it holds the permit or follows.
     pub fn revoke(&mut self, side: Side, now_ms: u64) {
         if self.permit().is_some_and(|permit| permit.followers.contains(side)) {

@@ -31,3 +31,5 @@ pub const MARGIN_MS: u64 = 1000;
 pub const HEARD_TIMEOUT_MS: u64 = 4000;
 /// A keeper that is heard, and has not confirmed a permit for this long, is not waited for.
 pub const CONFIRM_TIMEOUT_MS: u64 = 2 * HEARD_TIMEOUT_MS;
+/// The name of a lease that no keeper enforces has this sign after that of its service.
+pub const WATCH_MARK: char = '@';

@@ -117,6 +117,17 @@ impl From<StoredPermit> for Permit {
 }
 
 impl Permit {
+    /// The permit that ends this one together with its lease.
+    #[must_use]
+    pub fn released(&self) -> Permit {
+        Permit {
+            number: self.number.saturating_add(1),
+            grant: Grant::Released,
+            candidates: Sides::NONE,
+            ..self.clone()
+        }
+    }
+
     /// All sides but the holder.
     pub fn others(&self) -> Sides {
         self.keepers.sides() - self.holder

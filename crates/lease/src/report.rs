@@ -132,6 +132,9 @@ pub struct Report {
     /// Its longest recent gaps between renewals, each from the request of one to the next answer.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub gaps: Vec<Lapse>,
+    /// A person is stopping the keeper, so no timed permit should depend on it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_leaving: bool,
 }
 
 /// A time in which nobody renewed the holder's permit. In [`Report::lapses`], its ports were closed for all of it.

@@ -197,6 +197,7 @@ pub fn lapse_news(state: &State, name: &str, lapse: Lapse, now: Stamp) -> Option
     let ended = now.earlier_by(lapse.ago_ms);
     let began_wall_ms = ended.earlier_by(lapse.lasted_ms).wall_ms;
     let is_news = lapse.lasted_ms >= MIN_UNSEEN_GAP_MS
+        && !state.is_watched(name)
         && lapse.ago_ms >= 2 * REPORT_DELAY_MS
         && state.service(name)?.1.clients().lacks_outage(began_wall_ms, ended, state.retention);
     is_news.then_some(ClientNews::Lapse { began_wall_ms, ended })

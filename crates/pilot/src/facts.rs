@@ -20,12 +20,24 @@ pub(crate) struct Facts<'a> {
     /// Empty while it is not known.
     pub(crate) primary: &'a str,
     pub(crate) condition: Condition,
+    /// The keepers close what the lease says, or these are the facts of a watched service as if they did.
+    is_enforced: bool,
 }
 
 impl<'a> Facts<'a> {
     pub(crate) fn of(state: &'a State, name: &str, now: Stamp) -> Option<Facts<'a>> {
+        Facts::assuming(state, name, now, !state.is_watched(name))
+    }
+
+    /// The facts from which the table would decide if Baton managed this service.
+    pub(crate) fn if_managed(&self) -> Option<Facts<'a>> {
+        Facts::assuming(self.state, self.service.name, self.service.now, true)
+    }
+
+    fn assuming(state: &'a State, name: &str, now: Stamp, is_enforced: bool) -> Option<Facts<'a>> {
         let service = state.managed(name, now)?;
         let mut facts = Facts {
+            is_enforced,
             state,
             canary: Results::of(state, name)?,
             now_ms: service.now.time_ms,
@@ -70,7 +82,13 @@ impl<'a> Facts<'a> {
 
     /// What the lease shows about the clients of a side.
     pub(crate) fn ports(&self, region: &str) -> Ports {
-        self.service.lease_of(region).map(|(lease, side)| lease.health(side)).unwrap_or_default()
+        let Some((lease, side)) = self.service.lease_of(region) else { return Ports::Unwatched };
+        match lease.keeper(side) {
+            _ if self.is_enforced => lease.health(side),
+            Some(keeper) if keeper.is_listening => Ports::Serving,
+            Some(_) => Ports::Down,
+            None => Ports::Unwatched,
+        }
     }
 
     /// Since when the lease has shown the same about the clients of the primary.

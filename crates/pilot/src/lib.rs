@@ -18,7 +18,8 @@
 //! | What can a person do now? Is waiting better? | `offers` |
 //! | What is Baton doing for a service? | `work` |
 //! | Which side of an active-active service gets traffic? | `traffic` |
-//! | How often is `status` asked? When is the permit timed? | `watch` |
+//! | How often is `status` asked? When is the permit timed? | `polling` |
+//! | What would Baton have done for a watched service? | `watch` |
 
 mod canary;
 mod candidates;
@@ -32,6 +33,7 @@ mod handwritten;
 mod health;
 mod needs;
 mod offers;
+mod polling;
 mod problems;
 mod restart;
 mod runs;
@@ -53,11 +55,12 @@ pub use crate::examination::{due_examinations, notes, own_prepare, possible_exam
 use crate::facts::Facts;
 use crate::health::Judged;
 pub use crate::offers::offers;
+pub use crate::polling::{can_take_over, due_sides};
 pub use crate::restart::describe_restart;
 pub use crate::succession::{due_transfer, replica_to_rescue};
 pub use crate::table::{ROWS, Row};
 pub use crate::traffic::{TRAFFIC_ROWS, risks_of_draining};
-pub use crate::watch::{can_take_over, due_sides};
+pub use crate::watch::lapse_order;
 pub use crate::work::work;
 
 /// What the pilot makes of a service.
@@ -93,7 +96,7 @@ fn rows_of(state: &State, name: &str) -> Option<&'static [Row]> {
 
 /// One line with the rows that apply to a managed service, and their reasons.
 pub fn explain(state: &State, name: &str, now: Stamp) -> Option<String> {
-    let rulings = table::consult(rows_of(state, name)?, &Facts::of(state, name, now)?);
+    let rulings = table::consult(rows_of(state, name)?, &Facts::of(state, name, now)?.if_managed()?);
     Some(Vec::from_iter(rulings.iter().map(ToString::to_string)).join("; "))
 }
 
@@ -101,7 +104,12 @@ pub fn explain(state: &State, name: &str, now: Stamp) -> Option<String> {
 pub fn decide_by(rows: &[Row], state: &State, name: &str, now: Stamp) -> Option<Decision> {
     let judged = Judged::of(state, name, now)?;
     let health = judged.health();
+    let mut orders = Vec::new();
     let (mut concerns, rulings) = match &judged {
+        Judged::Managed(facts) if facts.service.file.is_watched => {
+            orders = watch::orders(rows, facts)?;
+            (problems::of_watched(facts), Vec::new())
+        }
         Judged::Managed(facts) | Judged::ActiveActive(facts) => {
             let rulings = table::consult(rows, facts);
             (problems::find(facts, rulings[0].why), rulings)
@@ -125,7 +133,7 @@ pub fn decide_by(rows: &[Row], state: &State, name: &str, now: Stamp) -> Option<
         Judged::Handwritten(_) => !work(state, name).is_empty(),
     };
     let is_handled = is_helping && question.is_none();
-    let mut orders = Vec::from_iter(rulings.into_iter().flat_map(|ruling| ruling.orders));
+    orders.extend(rulings.into_iter().flat_map(|ruling| ruling.orders));
     if let Judged::Managed(facts) | Judged::ActiveActive(facts) = &judged {
         // The times in the log decide about failovers, on which entry points have no influence.
         let of_servers = match judged.health_of_servers() {

@@ -20,7 +20,7 @@ pub fn offers<'a>(state: &'a State, name: &str, now: Stamp) -> Vec<Next<'a>> {
         vec![Next::Resume(name)]
     } else if facts.service.topology == Topology::ActiveActive {
         [cancel, shifts(&facts), vec![Next::Pause(name)]].concat()
-    } else if facts.has_primary() {
+    } else if facts.has_primary() && !facts.service.file.is_watched {
         [cancel, moves(&facts), vec![Next::Pause(name)], sacrifices(&facts)].concat()
     } else {
         vec![Next::Pause(name)]

@@ -4,6 +4,7 @@ use baton_engine::managed::{Relation, Role, Topology};
 use baton_engine::{Stamp, State};
 
 use crate::facts::Facts;
+use crate::table::MAX_SILENCE_MS;
 
 /// The pause between two calls of `status` just after a change, while clients may be waiting.
 const QUICK_INTERVAL_MS: u64 = 300;
@@ -30,6 +31,10 @@ pub fn due_sides<'a>(state: &'a State, name: &str, now: Stamp) -> Vec<&'a str> {
 /// Whether something has just changed, and clients may be waiting.
 fn is_hurried(facts: &Facts<'_>) -> bool {
     let (service, record) = (&facts.service, facts.service.record);
+    // Another tool may promote any side at any moment.
+    if service.file.is_watched {
+        return record.down_since.is_some_and(|since| facts.now_ms < since.time_ms + MAX_SILENCE_MS);
+    }
     let mut changes =
         record.sides.values().map(|side| side.since_ms).chain(record.down_since.map(|since| since.time_ms));
     if service.topology == Topology::ActiveActive || changes.all(|ms| facts.now_ms >= ms + QUICK_FOR_MS) {
@@ -49,7 +54,9 @@ fn is_hurried(facts: &Facts<'_>) -> bool {
 /// A lost region must not make the hosts of all its services busy.
 fn may_have_news(facts: &Facts<'_>, region: &str) -> bool {
     let service = &facts.service;
-    if service.has_agent(facts.primary) {
+    if service.file.is_watched {
+        return true;
+    } else if service.has_agent(facts.primary) {
         return !facts.is_sound() || facts.others().any(|other| service.has_agent(other));
     }
     let is_starting = !facts.has_data() && facts.moving().is_some();

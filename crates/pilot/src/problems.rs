@@ -7,13 +7,18 @@ pub(crate) mod verbs;
 
 use baton_engine::managed::{Commits, Next, Pause, Topology};
 use baton_engine::services::Obstacle;
+use baton_lease::Ports;
 
 use self::outage::{cause, no_primary, outage};
-use crate::concern::{Concern, concern};
+use crate::concern::{Concern, concern, format_outage};
 use crate::condition::Condition;
 use crate::facts::Facts;
 use crate::verdict::Why;
+use crate::watch::is_second_primary;
 use crate::{entry_points, examination, restart, traffic};
+
+/// A primary may be without its keeper for this long before that calls a person.
+const UNKEPT_MS: u64 = 30_000;
 
 /// The most urgent first. `why` is the reason of the table's ruling for the service.
 pub(crate) fn find<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
@@ -25,7 +30,7 @@ pub(crate) fn find<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
         Why::BeingDeleted => {
             vec![concern(
                 false,
-                format!("{name} is deleted as soon as its keepers have opened their ports"),
+                format!("{name} is {} as soon as its keepers have opened their ports", fate(facts)),
                 show(facts),
             )]
         }
@@ -52,6 +57,40 @@ pub(crate) fn find<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
     all.extend(of_deletion(facts));
     all.extend(of_keepers(facts));
     all
+}
+
+/// What is wrong with a watched service, and what would keep Baton from recovering it. None of that calls a person.
+pub(crate) fn of_watched(facts: &Facts<'_>) -> Vec<Concern> {
+    let name = facts.service.name;
+    let report = || Next::Command(format!("baton report watch {name}"));
+    let mut all = match &facts.service.record.pause {
+        Some(pause) => of_pause(facts, pause),
+        None if !facts.has_primary() => {
+            let sides = Vec::from_iter(facts.regions().map(|region| describe(facts, region))).join(", and ");
+            vec![concern(
+                false,
+                format!("Baton cannot tell which side of {name} is the primary: {sides}"),
+                show(facts),
+            )]
+        }
+        None if facts.condition.serves() == Some(true) => of_servers(facts, Why::NothingToDo),
+        None => {
+            let state = format_outage(name, facts.condition.serves().is_some(), &cause(facts));
+            vec![concern(false, format!("{state}. Baton only watches"), report())]
+        }
+    };
+    for region in facts.others().filter(|region| is_second_primary(facts, region)) {
+        all.insert(
+            0,
+            concern(
+                false,
+                format!("{name} has two primaries, in {} and in {region}", facts.primary),
+                report(),
+            ),
+        );
+    }
+    all.extend(of_keepers(facts));
+    all.into_iter().map(|one| Concern { needs_person: false, ..one }).collect()
 }
 
 fn of_servers<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
@@ -126,9 +165,13 @@ fn of_pause(facts: &Facts<'_>, Pause { operator, reason, .. }: &Pause) -> Vec<Co
 fn of_deletion(facts: &Facts<'_>) -> Option<Concern> {
     let (service, name) = (&facts.service, facts.service.name);
     service.record.unreleased.as_ref().filter(|_| !service.is_being_deleted())?;
+    let (change, again) = match service.record.is_going_down() {
+        true => ("release", Next::Apply),
+        false => ("deletion", Next::Command(format!("baton service delete {name}"))),
+    };
     if let Some(region) = service.unheard_keeper() {
         let text = format!(
-            "the deletion of {name} waits for the keeper in {region}; start it, or say that its host is gone"
+            "the {change} of {name} waits for the keeper in {region}; start it, or say that its host is gone"
         );
         return Some(concern(
             true,
@@ -136,20 +179,27 @@ fn of_deletion(facts: &Facts<'_>) -> Option<Concern> {
             Next::Command(format!("baton service set {name} {region} inactive --reason \"…\"")),
         ));
     }
-    let again = Next::Command(format!("baton service delete {name}"));
     let Some(&(region, failure)) = service.due_releases().first() else {
-        return Some(concern(true, format!("the deletion of {name} waits for a closed side"), again));
+        return Some(concern(true, format!("the {change} of {name} waits for a closed side"), again));
     };
-    let text =
-        format!("{name} is deleted as soon as Baton has removed its settings from the server in {region}");
+    let text = format!(
+        "{name} is {} as soon as Baton has removed its settings from the server in {region}",
+        fate(facts)
+    );
     let is_silent = service.role(region).is_none()
         && (!service.has_agent(region) || facts.side(region).failure.is_some());
     Some(match failure.map(str::to_owned).or_else(|| is_silent.then(|| describe(facts, region))) {
         Some(why) => {
-            concern(true, format!("{text}, which fails: {why}. A second deletion leaves them there"), again)
+            let second = if service.record.is_going_down() { "apply" } else { change };
+            concern(true, format!("{text}, which fails: {why}. A second {second} leaves them there"), again)
         }
         None => concern(false, text, show(facts)),
     })
+}
+
+/// What becomes of a service whose servers are being released.
+fn fate(facts: &Facts<'_>) -> &'static str {
+    if facts.service.record.is_going_down() { "only watched" } else { "deleted" }
 }
 
 fn of_keepers(facts: &Facts<'_>) -> Vec<Concern> {
@@ -158,10 +208,25 @@ fn of_keepers(facts: &Facts<'_>) -> Vec<Concern> {
         let is_replaced = heard.is_some_and(|(lease, side)| {
             lease.seen().keepers[side].is_some() && lease.keeper(side).is_none()
         });
-        let needs_person = is_replaced || has_foreign_permit(facts);
-        Concern { region: problem.region, ..concern(needs_person, problem.what, Next::Command(problem.next)) }
+        let mut one =
+            concern(is_replaced || has_foreign_permit(facts), problem.what, Next::Command(problem.next));
+        if problem.region.as_deref() == Some(facts.primary) && has_left_untimed(facts) {
+            one.question.text += ", so a failover needs a person";
+            one.needs_person |= facts.now_ms >= facts.ports_since_ms() + UNKEPT_MS;
+        }
+        Concern { region: problem.region, ..one }
     });
     concerns.collect()
+}
+
+/// Whether the keeper of the primary is away from a host that runs, and has left a lease that cannot run out.
+fn has_left_untimed(facts: &Facts<'_>) -> bool {
+    let service = &facts.service;
+    facts.holds_permit(facts.primary)
+        && facts.ports(facts.primary) == Ports::Unwatched
+        && !service.file.is_watched
+        && service.lacks_only_keeper(facts.primary)
+        && facts.others().any(|region| service.may_take_over(region))
 }
 
 fn has_foreign_permit(facts: &Facts<'_>) -> bool {
@@ -184,7 +249,7 @@ fn of_sides<'a>(
 }
 
 /// A side in a few words.
-fn describe(facts: &Facts<'_>, region: &str) -> String {
+pub(crate) fn describe(facts: &Facts<'_>, region: &str) -> String {
     let (service, side) = (&facts.service, facts.side(region));
     match service.role(region) {
         _ if !service.has_agent(region) => service.describe(region, Obstacle::NoAgent),
@@ -205,7 +270,7 @@ fn describe(facts: &Facts<'_>, region: &str) -> String {
 
 fn own_commits(facts: &Facts<'_>, region: &str) -> Option<Concern> {
     let (name, primary) = (facts.service.name, facts.primary);
-    if !facts.side(region).has_own_commits() {
+    if !facts.side(region).has_own_commits() || facts.service.file.is_watched {
         return None;
     }
     let text = format!(

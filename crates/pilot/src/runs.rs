@@ -76,7 +76,7 @@ impl<'a> Facts<'a> {
             streak = streak.into_iter().take_while(|one| one.failure.is_some()).collect();
         }
         let backoff_ms = (500_u64 << streak.len().min(8)).min(MAX_BACKOFF_MS);
-        self.service.file.has_plan(job)
+        self.service.file.has_job(job)
             && (self.service.has_agent(region) || matches!(job, Job::Drain | Job::Admit))
             && !self.is_busy(region, job)
             && streak.first().is_none_or(|last| self.now_ms >= last.ended_ms + backoff_ms)

@@ -8,6 +8,7 @@
 //! | What does a report say to people? | `facts`; [`html`], [`markdown`] |
 //! | What is the receipt of an outage? How are the requests of a drill drawn? | `clients`; [`plot`] |
 //! | What does a headline say about services? Which word does a side get? | [`services`] |
+//! | What does the report about a watched service say? | [`watch`] |
 //! | Does a plan meet its objectives? | `practice`, `trend`; `status` |
 //! | What does a printed runbook say? | [`runbook`] |
 //! | How are times and sizes written? | [`mod@format`], [`footprint`] |
@@ -26,6 +27,7 @@ pub mod runbook;
 pub mod services;
 mod status;
 mod trend;
+pub mod watch;
 
 use baton_client::view::{
     Direction, Event, EventKind, Footprint, Forecast, Mode, RunContext, RunStatus, RunView, StepKind,

@@ -41,7 +41,9 @@ fn repeat(shared: &Arc<Shared>, interval: Duration, mut check: impl FnMut(&Share
 }
 
 fn check_disk(shared: &Shared) {
-    let files = Vec::from_iter(shared.sides().iter().map(|(service, side)| (service.clone(), side.files())));
+    let files = Vec::from_iter(
+        shared.sides().iter().filter_map(|(service, side)| Some((service.clone(), side.files()?))),
+    );
     for (service, files) in files {
         if let Err(error) = files.reserve()
             && let Some(side) = shared.sides().get_mut(&service)
@@ -54,7 +56,10 @@ fn check_disk(shared: &Shared) {
 fn save_lapses(shared: &Shared, saved: &mut BTreeMap<String, Lapses>) {
     let earlier = std::mem::take(saved);
     let all = Vec::from_iter(
-        shared.sides().iter().map(|(service, side)| (service.clone(), side.files(), side.lapses.clone())),
+        shared
+            .sides()
+            .iter()
+            .filter_map(|(service, side)| Some((service.clone(), side.files()?, side.lapses.clone()))),
     );
     for (service, files, lapses) in all {
         if earlier.get(&service) != Some(&lapses) {
@@ -79,14 +84,14 @@ fn check_servers(shared: &Shared, senders: &mut Senders) -> anyhow::Result<()> {
     }
 
     let standbys = Vec::from_iter(processes.iter().filter_map(|process| process.standby()));
-    let is_any_closed = shared.sides().values().any(|side| !side.is_open());
+    let is_any_closed = shared.sides().values().any(|side| side.is_enforced() && !side.is_open());
     let mut connections = Vec::new();
     if is_any_closed || standbys != senders.standbys {
         connections = connections::list().context("cannot list the connections; load the module tcp_diag")?;
         *senders = Senders::find(standbys, &connections);
     }
     let mut waiting = Vec::new();
-    for (service, side) in shared.sides().iter_mut() {
+    for (service, side) in shared.sides().iter_mut().filter(|(_, side)| side.is_enforced()) {
         let is_own =
             |side: &Side, one: &Connection| side.protected().iter().any(|port| covers(port, &one.local));
         let kept = senders.connections.iter().filter(|one| side.has_newest_log() && is_own(side, one));

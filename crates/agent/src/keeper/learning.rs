@@ -10,7 +10,7 @@ use anyhow::{bail, ensure};
 use baton_api::LeasedSide;
 use baton_identity::authority::host;
 use baton_identity::credentials::Credentials;
-use baton_lease::KeeperId;
+use baton_lease::{KeeperId, WATCH_MARK};
 use baton_transport::local::is_local;
 use futures::future::join_all;
 use tokio::net::lookup_host;
@@ -28,8 +28,9 @@ pub(super) async fn follow(shared: &Shared, id: &KeeperId, config: &Config) {
     let mut leased = shared.leased.subscribe();
     loop {
         let _ = timeout(REVIEW_INTERVAL, leased.changed()).await;
-        let Some(mut all) = leased.borrow_and_update().clone().map(|leased| leased.sides) else { continue };
-        all.retain(|side| config.learns || config.protected.contains_key(&side.service));
+        let Some(listed) = leased.borrow_and_update().clone() else { continue };
+        let mut all = [listed.sides, listed.watched].concat();
+        all.retain(|side| config.learns || config.protected.contains_key(service_of(side)));
         let members = shared.members.borrow().clone();
         let hosts = BTreeSet::from_iter(
             all.iter().map(|side| side.host.clone()).chain(members.iter().filter_map(|member| host(member))),
@@ -52,6 +53,11 @@ pub(super) async fn follow(shared: &Shared, id: &KeeperId, config: &Config) {
             let _ = tokio::task::spawn_blocking(move || folder.keep_servers(&members)).await;
         }
     }
+}
+
+/// The lease of a watched service has another name than the service.
+fn service_of(side: &LeasedSide) -> &str {
+    side.service.split(WATCH_MARK).next().unwrap_or_default()
 }
 
 async fn is_own(name: &str, id: &KeeperId) -> bool {
@@ -91,12 +97,15 @@ fn take(
     config: &Config,
 ) -> anyhow::Result<()> {
     let LeasedSide { service, host, port, further_ports } = leased;
-    ensure!(baton_plan::params::is_region(service), "its name cannot be that of a journal");
+    let is_watched = service != service_of(leased);
+    ensure!(is_watched || baton_plan::params::is_region(service), "its name cannot be that of a journal");
     let place = |port: &u32| {
         let address = SocketAddr::new(protected_ip(host), u16::try_from(*port)?);
         ensure!(!reserved.contains(&address.port()), "Baton itself uses the port {port}");
         let overlaps = |side: &Side| {
-            side.protected().iter().any(|other| covers(other, &address) || covers(&address, other))
+            !is_watched
+                && side.is_enforced()
+                && side.protected().iter().any(|other| covers(other, &address) || covers(&address, other))
         };
         if let Some((other, _)) = sides.iter().find(|(other, side)| *other != service && overlaps(side)) {
             bail!(
@@ -105,14 +114,17 @@ fn take(
         }
         Ok(address)
     };
-    let mut ports = config.protected.get(service).cloned().unwrap_or_default();
+    let mut ports = config.protected.get(service_of(leased)).cloned().unwrap_or_default();
     if config.learns && ports.iter().all(|given| u32::from(given.port()) != *port) {
         ports.push(place(port)?);
     }
     // The finding about a further port stays until that port is protected.
     let further = Vec::from_iter(further_ports.iter().flat_map(place));
-    let mut side =
-        sides.remove(service).map_or_else(|| Side::start(id.clone(), service, ports.clone(), config), Ok)?;
+    let mut side = match sides.remove(service) {
+        Some(side) => side,
+        None if is_watched => Side::watch(id.clone(), service, ports.clone()),
+        None => Side::start(id.clone(), service, ports.clone(), config)?,
+    };
     let learnt = side.learn(ports, u16::try_from(*port).ok(), &further);
     sides.insert(service.clone(), side);
     learnt

@@ -16,7 +16,11 @@ impl Observed for Shared {
             let sample = |(service, side): (&String, &Side)| {
                 Some(Sample { labels: vec![("service", service.clone())], value: value(side)? })
             };
-            Metric::gauges(name, help, Vec::from_iter(self.sides().iter().filter_map(sample)))
+            Metric::gauges(
+                name,
+                help,
+                Vec::from_iter(self.sides().iter().filter(|(_, side)| side.is_enforced()).filter_map(sample)),
+            )
         };
         let mut metrics = vec![
             gauges("keeper_open", "Whether clients can reach the ports of a service on this host", |side| {
@@ -40,7 +44,7 @@ impl Observed for Shared {
 
     fn checks(&self) -> Vec<Check> {
         let sides = self.sides();
-        let alone = sides.iter().find(|(_, side)| count_sources(side) == 0);
+        let alone = sides.iter().find(|(_, side)| side.is_enforced() && count_sources(side) == 0);
         vec![Check::new(
             "sources",
             alone.map(|(service, _)| {

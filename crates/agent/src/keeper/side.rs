@@ -10,6 +10,7 @@ use baton_lease::{
     Answers, Coverage, Fault, Gate, Grant, HEARD_TIMEOUT_MS, Keeper, KeeperId, Permit, RENEW_INTERVAL_MS,
     Report, Status,
 };
+use baton_plan::duration::describe;
 use baton_storage::log::random_id;
 
 use super::gaps::Gaps;
@@ -43,8 +44,10 @@ pub(super) struct Side {
     ports: Vec<SocketAddr>,
     /// The port in the file of a managed service. Any other may be that of a pooler, whose restart is no outage.
     server_port: Option<u16>,
-    table: Table,
-    files: Arc<Files>,
+    /// A watched side has neither a table nor files, so it can change nothing.
+    table: Option<Table>,
+    files: Option<Arc<Files>>,
+    protected: Vec<SocketAddr>,
     journal: Journal,
     origin: Origin,
     /// Why the journal cannot be written.
@@ -110,36 +113,64 @@ impl Side {
                 .with_context(|| format!("cannot adopt the nftables table of {service}; {advice}"))?;
         }
         tracing::info!(service, gate = ?setting.0, ports = ?journal.protected, "protects");
-        let (service, timers) = (service.to_owned(), Default::default());
-        let lapses = files.read_lapses().unwrap_or_default();
-        let mut side = Side {
-            service,
-            keeper,
-            ports,
-            server_port: None,
-            table,
-            files,
-            journal,
-            origin,
-            write_error: None,
-            coverage: Coverage::Unknown,
-            setting,
-            timers,
-            started_ms: now_ms(),
-            answered_ms: [None; 2],
-            peers_ms: BTreeMap::new(),
-            lapses,
-            gaps: Gaps::default(),
-        };
+        let (lapses, is_open) = (files.read_lapses().unwrap_or_default(), table.is_open().unwrap_or(true));
+        let (table, files) = (Some(table), Some(files));
+        let mut side =
+            Side { table, files, origin, setting, lapses, ..Side::of(service, keeper, ports, journal) };
         // The file may lack the last renewals, so the kernel decides whether a lapse has begun.
-        if side.table.is_open().unwrap_or(true) {
+        if is_open {
             side.lapses.note_gate(false, side.closing_ms(), now_ms());
         }
         Ok(side)
     }
 
+    /// A side that follows its lease only in memory. Its keeper is the same one after a restart.
+    pub(super) fn watch(mut id: KeeperId, lease: &str, ports: Vec<SocketAddr>) -> Side {
+        tracing::info!(lease, ?ports, "watches");
+        id.journal = "watch".to_owned();
+        let journal = Journal {
+            region: id.region.clone(),
+            protected: ports.iter().copied().collect(),
+            ..Journal::default()
+        };
+        Side::of(lease, Keeper::start(id, None, now_ms()), ports, journal)
+    }
+
+    fn of(service: &str, keeper: Keeper, ports: Vec<SocketAddr>, journal: Journal) -> Side {
+        Side {
+            service: service.to_owned(),
+            keeper,
+            ports,
+            server_port: None,
+            table: None,
+            files: None,
+            protected: Vec::from_iter(journal.protected.clone()),
+            journal,
+            origin: Origin::default(),
+            write_error: None,
+            coverage: Coverage::Unknown,
+            setting: (Gate::Absent, None),
+            timers: Default::default(),
+            started_ms: now_ms(),
+            answered_ms: [None; 2],
+            peers_ms: BTreeMap::new(),
+            lapses: Lapses::default(),
+            gaps: Gaps::default(),
+        }
+    }
+
+    /// Whether the kernel follows its lease.
+    pub(super) fn is_enforced(&self) -> bool {
+        self.table.is_some()
+    }
+
+    /// The table, while the kernel has it.
+    fn installed(&mut self) -> Option<&mut Table> {
+        self.table.as_mut().filter(|_| self.setting.0 != Gate::Absent)
+    }
+
     pub(super) fn is_enrolled(&self) -> bool {
-        self.journal.is_enrolled()
+        self.is_enforced() && self.journal.is_enrolled()
     }
 
     /// Expects the server at `ports`, and protects the `further` ones too. The journal comes first, so that a boot forgets no port.
@@ -154,14 +185,17 @@ impl Side {
             (journal.protected, journal.served) = Default::default();
         }
         journal.protected.extend(ports.iter().chain(further));
-        if !journal.protected.iter().eq(&self.table.protected) {
+        if !journal.protected.iter().eq(&self.protected) {
             self.store(journal)?;
-            let old =
-                std::mem::replace(&mut self.table.protected, Vec::from_iter(self.journal.protected.clone()));
-            if self.setting.0 != Gate::Absent {
-                self.table.install(self.setting, None).inspect_err(|_| self.table.protected = old)?;
+            let new = Vec::from_iter(self.journal.protected.clone());
+            if let Some(table) = &mut self.table {
+                let old = std::mem::replace(&mut table.protected, new.clone());
+                if self.setting.0 != Gate::Absent {
+                    table.install(self.setting, None).inspect_err(|_| table.protected = old)?;
+                }
+                tracing::info!(service = self.service, ports = ?new, "protects");
             }
-            tracing::info!(service = self.service, ports = ?self.journal.protected, "protects");
+            self.protected = new;
         }
         self.server_port = server_port.filter(|own| ports.iter().any(|port| port.port() == *own));
         self.ports = ports;
@@ -190,9 +224,31 @@ impl Side {
 
     /// Whether its server is gone, while it holds a permit that another side could take over.
     pub(super) fn awaits_successor(&self, unserved: &BTreeSet<SocketAddr>) -> bool {
-        self.keeper.permit().is_some_and(|permit| matches!(permit.grant, Grant::Timed(_)))
+        self.keeper.is_relied_on()
+            && self.is_enforced()
             && self.has_newest_log()
             && !is_served(&self.journal.served, unserved)
+    }
+
+    /// Says what becomes of the ports if the keeper ends while a timed permit relies on it.
+    pub(super) fn warn_of_closing(&self) {
+        let Some(permit) = self.keeper.permit().filter(|_| self.is_enforced() && self.keeper.is_relied_on())
+        else {
+            return;
+        };
+        let (service, ports) = (&self.service, Vec::from_iter(self.protected.iter().map(SocketAddr::port)));
+        match self.left_ms() {
+            Some(ms) => tracing::warn!(
+                service,
+                "no leader has made the lease untimed, so the ports {ports:?} close in {}; start this keeper again",
+                describe(ms)
+            ),
+            None => tracing::warn!(
+                service,
+                "the primary in {} depends on this keeper while no leader answers, so its ports may close; start this keeper again",
+                permit.keepers[permit.holder].region
+            ),
+        }
     }
 
     /// Whether the leader may be waiting for its confirmation that the permit has ended.
@@ -214,11 +270,14 @@ impl Side {
 
     /// Installs the table again if a reload of the firewall has deleted it.
     pub(super) fn repair(&mut self) -> anyhow::Result<()> {
-        if self.table.can_be_flushed() && self.setting.0 != Gate::Absent && !self.table.has(self.setting)? {
+        let (kept, left_ms) = (self.timer(), self.left_ms());
+        if let Some(table) =
+            self.table.as_mut().filter(|table| table.can_be_flushed() && self.setting.0 != Gate::Absent)
+            && !table.has(self.setting)?
+        {
             tracing::warn!(service = self.service, "another program has changed the rules");
-            let kept = self.timer();
             self.timers.iter_mut().for_each(|timer| *timer = timer.filter(|timer| Some(*timer) == kept));
-            self.table.install(self.setting, Some(kept.and(self.left_ms()).unwrap_or(0)))?;
+            table.install(self.setting, Some(kept.and(left_ms).unwrap_or(0)))?;
         }
         Ok(())
     }
@@ -226,7 +285,8 @@ impl Side {
     /// Opens the side if a person asks for that, and no source can be asked.
     pub(super) fn follow_request(&mut self) -> anyhow::Result<()> {
         let is_alone = !self.hears(Source::Leader) && !self.hears(Source::Peers);
-        if let Some(opening) = self.files.take_request().filter(|_| is_alone) {
+        if let Some(opening) = self.files.as_ref().and_then(|files| files.take_request()).filter(|_| is_alone)
+        {
             tracing::warn!(
                 service = self.service,
                 operator = opening.operator,
@@ -248,13 +308,13 @@ impl Side {
             self.set((Gate::Open, None))?;
         }
         let timer = Timer { slot, began_ms: now_ms(), lasts_ms };
-        self.table.start_timer(slot, lasts_ms)?;
+        self.installed().map(|table| table.start_timer(slot, lasts_ms)).transpose()?;
         self.timers[usize::from(slot)] = Some(timer);
         Ok(Some(timer))
     }
 
     pub(super) fn protected(&self) -> &[SocketAddr] {
-        &self.table.protected
+        &self.protected
     }
 
     /// The ports at which it expects a server.
@@ -282,14 +342,11 @@ impl Side {
     }
 
     pub(super) fn set_senders(&mut self, senders: &[Connection]) -> anyhow::Result<()> {
-        if self.setting.0 != Gate::Absent {
-            self.table.set_senders(senders)?;
-        }
-        Ok(())
+        Ok(self.installed().map_or(Ok(()), |table| table.set_senders(senders))?)
     }
 
-    pub(super) fn files(&self) -> Arc<Files> {
-        Arc::clone(&self.files)
+    pub(super) fn files(&self) -> Option<Arc<Files>> {
+        self.files.clone()
     }
 
     pub(super) fn note_write_error(&mut self, error: &io::Error) {
@@ -309,10 +366,13 @@ impl Side {
         Ok(self.store(self.journal.clone())?)
     }
 
-    pub(super) fn report(&self, unserved: &BTreeSet<SocketAddr>) -> Report {
+    pub(super) fn report(&self, unserved: &BTreeSet<SocketAddr>, is_leaving: bool) -> Report {
         let mut host = Status::default();
-        (host.is_open, host.is_listening, host.can_be_flushed) =
-            (self.is_open(), is_served(&self.journal.served, unserved), self.table.can_be_flushed());
+        (host.is_open, host.is_listening, host.can_be_flushed) = (
+            self.is_open(),
+            is_served(&self.journal.served, unserved),
+            self.table.as_ref().is_some_and(Table::can_be_flushed),
+        );
         (host.protected, host.opening) = (self.ports.clone(), self.journal.opening.clone());
         (host.coverage, host.fault) = (self.coverage, self.write_error.clone().map(Fault::Journal));
         host.retained = self.protected().iter().filter(|port| !self.ports.contains(port)).copied().collect();
@@ -323,6 +383,8 @@ impl Side {
         host.misses_peer = !host.missed.is_empty();
         let mut report = self.keeper.report(host, now_ms());
         (report.lapses, report.gaps) = (self.lapses.report(now_ms()), self.gaps.report(now_ms()));
+        // The permit of a server that has stopped must still be able to run out.
+        report.is_leaving = is_leaving && (report.status.is_listening || !self.has_newest_log());
         report
     }
 
@@ -363,7 +425,7 @@ impl Side {
 
     fn follow(&mut self, permit: Permit, timer: Option<Timer>) -> anyhow::Result<()> {
         let is_later = self.keeper.permit().is_some_and(|own| own.number < permit.number);
-        if is_later && self.origin.is_replaced(self.keeper.id(), &permit) {
+        if is_later && self.is_enforced() && self.origin.is_replaced(self.keeper.id(), &permit) {
             self.give_way()?;
         }
         // A later request may have restarted the slot.
@@ -379,7 +441,7 @@ impl Side {
             }
             // The timers of another permit may be longer, so they must stop counting.
             let is_renewal = !is_new && self.setting.0 == Gate::Timed && self.left_ms() != Some(0);
-            if is_renewal && setting.1.is_some_and(|slot| self.table.choose(slot)) {
+            if is_renewal && setting.1.zip(self.installed()).is_some_and(|(slot, table)| table.choose(slot)) {
                 self.setting = setting;
             }
             self.set(setting)?;
@@ -406,19 +468,22 @@ impl Side {
     }
 
     fn store(&mut self, journal: Journal) -> io::Result<()> {
-        self.files.write(&journal).inspect_err(|error| self.note_write_error(error))?;
+        self.files()
+            .map(|files| files.write(&journal))
+            .transpose()
+            .inspect_err(|error| self.note_write_error(error))?;
         (self.journal, self.write_error) = (journal, None);
         Ok(())
     }
 
     fn set(&mut self, setting: Setting) -> anyhow::Result<()> {
-        match (self.setting.0, setting.0) {
-            _ if self.setting == setting => {}
-            (_, Gate::Absent) => self.table.remove()?,
-            (Gate::Absent, _) => self.table.install(setting, None)?,
-            _ => self.table.set_gate(setting)?,
+        match (self.table.as_mut().filter(|_| self.setting != setting), self.setting.0, setting.0) {
+            (None, ..) => {}
+            (Some(table), _, Gate::Absent) => table.remove()?,
+            (Some(table), Gate::Absent, _) => table.install(setting, None)?,
+            (Some(table), ..) => table.set_gate(setting)?,
         }
-        if self.setting.0 != setting.0 || self.left_ms() == Some(0) {
+        if self.is_enforced() && (self.setting.0 != setting.0 || self.left_ms() == Some(0)) {
             tracing::info!(service = self.service, was_open = self.is_open(), gate = ?setting.0, "the ports have changed");
         }
         self.setting = setting;

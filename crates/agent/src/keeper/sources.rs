@@ -155,6 +155,7 @@ impl Request {
             forward: renewals.values().any(|renewal| renewal.misses_leader),
             region,
             sides_digest,
+            can_watch: true,
         };
         Arc::new(Request { renewals, message })
     }

@@ -7,7 +7,7 @@ pub(super) const MASK: &str = "***";
 pub(super) const MIN_MASKED_IN_WORDS: usize = 4;
 
 /// Replaces the secrets, of which the first that matches counts.
-pub(super) fn mask(text: &[u8], secrets: &[String]) -> Vec<u8> {
+pub fn mask(text: &[u8], secrets: &[String]) -> Vec<u8> {
     let mut may_begin = [false; 256];
     for first in secrets.iter().filter_map(|secret| secret.chars().next()) {
         let escapes: &[u8] = if first.is_ascii_alphanumeric() { b"" } else { b"%\\+&'" };

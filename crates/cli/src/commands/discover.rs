@@ -30,6 +30,9 @@ pub(crate) struct DiscoverArgs {
     /// The name under which the hosts store its password [default: that of the driver]
     #[arg(long, value_name = "NAME", value_parser = secret::parse_name)]
     secret: Option<String>,
+    /// What Baton does for it; `watch` changes nothing, and works beside your present tool [default: automatic]
+    #[arg(long, value_name = "MODE", value_parser = ["watch", "ask", "automatic"])]
+    failover: Option<String>,
     #[command(flatten)]
     layout: Layout,
     #[command(flatten)]
@@ -37,13 +40,18 @@ pub(crate) struct DiscoverArgs {
 }
 
 pub(crate) async fn run(
-    DiscoverArgs { name, port, user, secret, layout, connection }: DiscoverArgs,
+    DiscoverArgs { name, port, user, secret, failover, layout, connection }: DiscoverArgs,
 ) -> Result<Exit, Failure> {
     let client = connection.client()?;
     let hosts = client.list_hosts().await?.hosts;
     let client = client.with_deadline(DISCOVER_TIMEOUT);
-    let mut question =
-        Question { secrets: layout.secrets().path().to_owned(), secret, user, targets: Vec::new() };
+    let mut question = Question {
+        secrets: layout.secrets().path().to_owned(),
+        secret,
+        user,
+        targets: Vec::new(),
+        only_watches: failover.as_deref() == Some("watch"),
+    };
     let first = ask(&client, &question).await?;
     for (host, answer) in &first {
         answer.failures.iter().for_each(|why| stderr::print_line(format!("warning: {host}: {why}")));
@@ -76,8 +84,14 @@ pub(crate) async fn run(
         layout: &layout,
         answers: &ask(&client, &question).await?,
         question: &question,
+        failover: failover.as_deref().unwrap_or("automatic"),
     };
     output::write(&survey.files(&found, name.as_deref()))?;
+    if failover.is_none() {
+        stderr::print_line(
+            "hint: with `--failover watch`, Baton changes nothing, and reports what it would have done",
+        );
+    }
     let missing = Vec::from_iter(found.iter().flat_map(|database| survey.missing(database)));
     missing.iter().for_each(|text| stderr::print_line(format!("\n{text}")));
     Ok(if missing.is_empty() { Exit::Done } else { Exit::InvalidPlan })

@@ -7,6 +7,7 @@ use baton_agent::keeper;
 use baton_client::check_address;
 use baton_identity::invitation::Invitation;
 use clap::Subcommand;
+use tokio::signal::unix::{SignalKind, signal};
 
 use crate::arguments::address::parse_listen_address;
 use crate::arguments::region_name;
@@ -160,7 +161,7 @@ impl StartArgs {
         // A keeper that waits for its log would renew nothing.
         let _log = logging::start_lossy(self.log_format);
         accept_invitation(invited, config.certs.as_deref(), &config.servers).await?;
-        Ok(keeper::run(config, Box::pin(shutdown_signal())).await?)
+        Ok(keeper::run(config, Box::pin(stop_signal())).await?)
     }
 
     fn check_addresses(&self) -> Result<(), Failure> {
@@ -195,6 +196,15 @@ impl StartArgs {
             taken.push(*own);
         }
         Ok(())
+    }
+}
+
+/// The unit sends SIGHUP for a restart.
+async fn stop_signal() -> keeper::Stop {
+    let restart = async { signal(SignalKind::hangup()).ok()?.recv().await };
+    tokio::select! {
+        () = shutdown_signal() => keeper::Stop::Indefinite,
+        Some(()) = restart => keeper::Stop::Restart,
     }
 }
 

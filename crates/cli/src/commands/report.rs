@@ -2,6 +2,7 @@
 
 mod practice;
 mod reviews;
+mod watch;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -38,6 +39,11 @@ pub(crate) enum Command {
     /// lists steps that no run or drill has ever executed, steps that are getting slower, and, with --inventory,
     /// services without a plan.
     Objectives(ObjectivesArgs),
+    /// Show what Baton would have done for the services with `failover: watch`
+    ///
+    /// The report says whether Baton would have hurt, whether it would have helped, and what to fix before it takes
+    /// charge.
+    Watch(watch::WatchArgs),
     /// List open and late actions from reviews, and runs without a review
     ///
     /// `baton run report RUN > FILE` writes a report with a review to fill in. Keep these files in a directory, for
@@ -100,6 +106,7 @@ struct Line {
 pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
     match command {
         Command::Objectives(arguments) => objectives(arguments).await,
+        Command::Watch(arguments) => watch::run(arguments).await,
         Command::Practice(arguments) => practice::run(&arguments),
         Command::Reviews(arguments) => reviews::run(arguments).await,
     }

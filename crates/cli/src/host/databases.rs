@@ -77,6 +77,7 @@ pub(crate) struct Survey<'a> {
     pub(crate) hosts: &'a [Host],
     pub(crate) layout: &'a Layout,
     pub(crate) question: &'a Question,
+    pub(crate) failover: &'a str,
     pub(crate) answers: &'a BTreeMap<String, Answer>,
 }
 
@@ -127,11 +128,17 @@ impl Survey<'_> {
         });
         let values = with(shared.iter()).map(|line| format!("  {line}\n")).unwrap_or_default();
         format!(
-            "apiVersion: baton/v1\nkind: Service\nmetadata: {{name: {}}}\nspec:\n  uses: {}\n  failover: automatic\n{values}  sides:\n{}",
+            "apiVersion: baton/v1\nkind: Service\nmetadata: {{name: {}}}\nspec:\n  uses: {}\n  failover: {}\n{values}  sides:\n{}",
             scalar(name),
             scalar(database.driver()),
+            self.failover,
             String::from_iter(sides)
         )
+    }
+
+    /// Then another tool may run, and no agent needs to replicate.
+    fn is_watching(&self) -> bool {
+        self.question.only_watches
     }
 
     fn has_password(&self, host: &Host, database: &Database<'_>) -> bool {
@@ -180,7 +187,13 @@ impl Survey<'_> {
                     .is_none()
                     .then(|| format!("{name} was set up by hand, so write its address into the file")),
             );
-            all.extend(server.advice.iter().map(|text| format!("{driver} on {name}: {text}")));
+            all.extend(
+                server
+                    .advice
+                    .iter()
+                    .filter(|_| !self.is_watching())
+                    .map(|text| format!("{driver} on {name}: {text}")),
+            );
             for (client, refusal) in self.refusals(host, server) {
                 match refusal {
                     Refusal::Unlisted => lines.push(quoted(&self.login_rule(database, (host, server), client)).to_string()),
@@ -212,8 +225,11 @@ impl Survey<'_> {
 
     /// A line of `pg_hba.conf`. A host without a side only sends the canary.
     fn login_rule(&self, database: &Database<'_>, (host, server): (&Host, &Server), client: &Host) -> String {
-        let databases =
-            if database.0.iter().any(|(host, _)| *host == client) { "all,replication" } else { "postgres" };
+        let databases = match database.0.iter().any(|(host, _)| *host == client) {
+            true if self.is_watching() => "all",
+            true => "all,replication",
+            false => "postgres",
+        };
         let source =
             self.target(host, server).and_then(|target| self.answers.get(&client.name)?.sources.get(&target));
         let address = source.map(IpAddr::to_string).or(client.address.clone()).unwrap_or(client.name.clone());

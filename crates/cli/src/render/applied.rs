@@ -65,7 +65,11 @@ impl Data for AppliedFiles<'_> {
         self.applied.documents.iter().for_each(|document| *counts.entry(document.change).or_insert(0) += 1);
         let counts =
             Vec::from_iter(counts.iter().map(|(change, count)| format!("{count} {}", change.word())));
-        let lines: String = self.changed().map(|document| self.render(document)).collect();
+        let mut lines: String = self.changed().map(|document| self.render(document)).collect();
+        if !self.applied.host_changes.is_empty() {
+            let changes = self.applied.host_changes.iter().map(|text| format!("  {}\n", printable(text)));
+            lines += &format!("{}\n{}\n", "On the hosts:".bold(), String::from_iter(changes));
+        }
         let remark = if self.dry_run { " (dry run: nothing was applied)" } else { "" };
         format!("{lines}{}{cluster}{remark}\n", counts.join(", "))
     }

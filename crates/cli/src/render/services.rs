@@ -67,6 +67,8 @@ impl Data for ServiceDetails {
                 "restart:",
                 service.restart.as_ref().filter(|one| one.state == "refused").map(|one| one.summary.clone()),
             ),
+            ("failover:", service.failover.clone()),
+            ("report:", service.watch.as_ref().map(|_| format!("baton report watch {}", service.name))),
             ("needs:", list(&service.needs)),
             ("canary:", format_canary(service)),
             (

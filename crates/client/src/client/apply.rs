@@ -40,9 +40,15 @@ impl Client {
             api::ApplyRequest { request_id, operator, files: files.clone(), set, prune, adopt, dry_run };
         let write = (!dry_run).then_some(origin.request_id.as_str());
         let answer = self.with_whole_deadline().ask(write, request, rpc!(apply)).await;
-        let api::ApplyResponse { documents, warnings, repeated, revision } =
+        let api::ApplyResponse { documents, warnings, repeated, revision, host_changes } =
             answer.map_err(Error::usage_as_invalid_plan)?;
-        Ok(Applied { documents: documents.into_iter().map(document).collect(), warnings, repeated, revision })
+        Ok(Applied {
+            documents: documents.into_iter().map(document).collect(),
+            warnings,
+            repeated,
+            revision,
+            host_changes,
+        })
     }
 }
 

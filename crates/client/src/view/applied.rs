@@ -14,6 +14,9 @@ pub struct Applied {
     pub repeated: bool,
     /// A log index that includes the changes.
     pub revision: u64,
+    /// In a dry run: what a new or changed `failover` would do to the hosts.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub host_changes: Vec<String>,
 }
 
 /// One document of an apply.

@@ -7,6 +7,7 @@ use serde::Serialize;
 
 use super::{
     Availability, CanaryResult, Health, Outage, PlanReadiness, ReadinessProblem, ServiceState, Time,
+    WatchReport,
 };
 
 /// Services, sorted by name.
@@ -56,6 +57,12 @@ pub struct Service {
     /// Its sides in the order of its file, if Baton manages it.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub sides: Vec<ServiceSide>,
+    /// `watch`, `ask` or `automatic`, if it has sides.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failover: Option<String>,
+    /// What Baton would have done, if it has ever watched the service.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub watch: Option<WatchReport>,
     /// The PgBouncers in front of it.
     pub poolers: Vec<Pooler>,
     /// All that leads its clients to the primary, including the poolers.

@@ -77,7 +77,11 @@ impl Data {
         let about = crate::format::join_with_dots(
             &[service.description.as_deref(), owner.as_deref()].map(Option::unwrap_or_default),
         );
-        let lead = html! { section class="lead" id="lead" { (render_headline(&title, badge)) @if !about.is_empty() { p { (about) } } } };
+        let lead = html! { section class="lead" id="lead" { (render_headline(&title, badge)) @if !about.is_empty() { p { (about) } }
+            @if service.watch.is_some() {
+                p { (if service.failover.as_deref() == Some("watch") { "Baton only watches it. " } else { "" }) a href=(crate::address::watch(&service.name)) { "What Baton would have done" } }
+            }
+        } };
         let mut parts = vec![
             stale_warning(self.stale_since_ms),
             Part::new("lead", lead),

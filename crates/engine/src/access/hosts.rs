@@ -82,7 +82,7 @@ impl Hosts {
     }
 
     /// The host whose keeper has a certificate with this full name, and the name of that host.
-    pub(crate) fn of_keeper(&self, keeper: &str) -> Option<(&String, &Host)> {
+    pub fn of_keeper(&self, keeper: &str) -> Option<(&String, &Host)> {
         self.by_name.get_key_value(keeper.rsplit('/').next()?.strip_suffix(KEEPER_SUFFIX)?)
     }
 }

@@ -61,7 +61,7 @@ impl State {
         let id = document.id();
         let managed = self.records().managed(&id.name).filter(|_| id.kind == DocumentKind::Service);
         // The same file takes a deletion back.
-        managed.is_none_or(|service| service.record.unreleased.is_none())
+        managed.is_none_or(|service| service.record.unreleased.is_none() && !service.record.is_going_down())
             && self.has_source(&id, source)
             && match document {
                 Document::Template(_) => true,

@@ -9,4 +9,5 @@ mod restarts;
 mod servers;
 pub(super) mod shares;
 mod succession;
+mod watch;
 mod wishes;

@@ -53,6 +53,7 @@ impl State {
             }
             for name in &changed {
                 self.services.enroll(at, name);
+                self.services.follow_watched_primary(at, name);
                 if self.rules().guards_losses() {
                     self.services.follow_stopped_sides(at, name);
                 }

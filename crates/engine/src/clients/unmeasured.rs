@@ -11,15 +11,15 @@ const MAX_PERIODS: usize = 100;
 
 /// All times are wall times.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Unmeasured {
+pub(crate) struct Unmeasured {
     /// Oldest first.
     ended: VecDeque<Range<i64>>,
     /// The beginning of the period that lasts.
-    pub(super) since_ms: Option<i64>,
+    pub(crate) since_ms: Option<i64>,
 }
 
 impl Unmeasured {
-    pub(super) fn note(&mut self, is_measured: bool, now_ms: i64) {
+    pub(crate) fn note(&mut self, is_measured: bool, now_ms: i64) {
         if !is_measured {
             self.since_ms.get_or_insert(now_ms);
         } else if let Some(since_ms) = self.since_ms.take() {
@@ -34,7 +34,7 @@ impl Unmeasured {
     }
 
     /// Their length between two times.
-    pub(super) fn length_ms(&self, from_ms: i64, until_ms: i64) -> u64 {
+    pub(crate) fn length_ms(&self, from_ms: i64, until_ms: i64) -> u64 {
         let all = self.ended.iter().cloned().chain(self.since_ms.map(|since_ms| since_ms..until_ms));
         all.map(|period| u64::try_from(period.end.min(until_ms) - period.start.max(from_ms)).unwrap_or(0))
             .sum()

@@ -19,7 +19,7 @@ const MAX_JOURNALS: usize = 64;
 impl ManagedState {
     /// Follows a new file. Its verbs may differ, so all sides are asked again, and failed runs get another chance.
     pub(crate) fn register(&mut self, file: &Managed, now_ms: u64, rules: Rules) {
-        (self.unreleased, self.poolers) = Default::default();
+        (self.unreleased, self.poolers, self.next_file) = Default::default();
         self.entry_points.retain(|entry_point, seen| match entry_point {
             EntryPoint::Pooler(pooler) => file.poolers.contains(pooler),
             EntryPoint::Route => file.locate.is_some(),
@@ -127,6 +127,25 @@ impl ManagedState {
         self.note_change(region, now_ms);
         for (_, side) in self.sides.iter_mut().filter(|(other, side)| *other != region && !is_known(side)) {
             side.relation = Relation::Unchecked;
+        }
+    }
+
+    /// Takes the primary that another tool has chosen, with the data of its last answer.
+    pub(crate) fn adopt_watched(&mut self, region: &str, now_ms: u64) {
+        let is_in_place = self.primary.as_deref() == Some(region);
+        self.set_primary(region);
+        for (other, side) in &mut self.sides {
+            (side.relation, side.fork, side.has_all_data) = (Relation::Stale, None, other == region);
+            if is_in_place && other == region {
+                side.restarted_ms = now_ms;
+            }
+        }
+    }
+
+    /// Another tool rebuilds a watched side, so only its next answer says how its data relates to the primary's.
+    pub(crate) fn forget_divergence(&mut self, region: &str) {
+        if let Some(side) = self.sides.get_mut(region).filter(|side| side.relation != Relation::Copy) {
+            side.relation = Relation::Stale;
         }
     }
 

@@ -12,11 +12,12 @@ use strum::IntoStaticStr;
 use crate::managed::restart::RestartStep;
 use crate::managed::share::Overload;
 use crate::managed::succession::Clearance;
+use crate::managed::watch::WatchNews;
 
 /// An action of the pilot. Most name a side by its region.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Order {
-    /// Takes this side as the primary of a service that has none.
+    /// Takes this side as the primary of a service that has none, or of a watched one.
     Adopt(String),
     /// Gives the permit to the primary, or opens a copy for reading.
     Open(String),
@@ -40,6 +41,8 @@ pub enum Order {
     Clear(Clearance),
     /// Records what the last drain of a side has done to the others. Since cluster version 8.
     Remember(String, Option<Overload>),
+    /// Records news of a watched service. Since cluster version 8.
+    Watch(WatchNews),
 }
 
 impl Order {

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use baton_plan::finding::Finding;
 use baton_plan::managed::{Job, Verb};
+use baton_plan::service::Service;
 use baton_plan::since::Rules;
 use baton_plan::stored::{since_7, since_8};
 use serde::{Deserialize, Serialize};
@@ -82,6 +83,16 @@ pub struct ManagedState {
     /// The last primary to which an entry point has led.
     #[serde(with = "since_8")]
     pub(crate) reached: Option<String>,
+    /// The file with `failover: watch` that replaces the present one once the servers are released.
+    #[serde(with = "since_8")]
+    pub(crate) next_file: Option<Box<NextFile>>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct NextFile {
+    pub(crate) service: Service,
+    pub(crate) source: String,
+    pub(crate) operator: String,
 }
 
 /// A person's pause.
@@ -370,6 +381,11 @@ impl ManagedState {
     /// Whether a promotion has begun whose result is not known.
     pub fn is_promoting(&self) -> bool {
         self.promotion.is_some()
+    }
+
+    /// Whether its servers are being released for `failover: watch`, and not for a deletion.
+    pub fn is_going_down(&self) -> bool {
+        self.next_file.is_some()
     }
 
     pub(crate) fn former_primary(&self) -> Option<&str> {

@@ -2,11 +2,15 @@
 
 use std::net::SocketAddr;
 
-use baton_lease::{Coverage, Fault, Grant, Lease, Observation, Ports, Promises, Side, Status};
+use baton_lease::{
+    Coverage, Fault, Grant, Lease, Observation, Permit, Ports, Promises, Side, Status, WATCH_MARK,
+};
 use baton_plan::duration::describe;
 use baton_plan::plan::LeaseChange;
 
 use crate::command::Command;
+use crate::log::Stamp;
+use crate::managed::Role;
 use crate::readiness_results::Problem;
 use crate::services::leases::{misses, unprotected_address};
 use crate::services::state::Activity;
@@ -19,6 +23,44 @@ impl State {
             return None;
         }
         self.services.by_name().get(name)?.lease()
+    }
+
+    /// The name by which keepers know the lease of a service. No keeper can take that of a watched service for one that it must enforce.
+    pub fn lease_name(&self, service: &str) -> String {
+        match self.services.by_name().get(service).and_then(|record| record.present_watch()) {
+            Some(watch) => format!("{service}{WATCH_MARK}{}", watch.epoch),
+            None => service.to_owned(),
+        }
+    }
+
+    /// The service whose lease has this name now.
+    pub fn leased_service<'a>(&self, lease_name: &'a str) -> Option<&'a str> {
+        let (service, epoch) = lease_name.split_once(WATCH_MARK).unwrap_or((lease_name, ""));
+        let watch = self.services.by_name().get(service)?.present_watch();
+        (watch.map(|watch| watch.epoch) == epoch.parse().ok()).then_some(service)
+    }
+
+    /// The [trusted lease](State::trusted_lease) that keepers know by this name.
+    pub fn named_lease(&self, lease_name: &str) -> Option<&Lease> {
+        self.trusted_lease(self.leased_service(lease_name)?)
+    }
+
+    /// The answer to a keeper that was away when its service began to be watched. It opens a server that is no second primary.
+    pub fn late_release(&self, name: &str, status: &Status, now: Stamp) -> Option<Permit> {
+        let service =
+            self.managed(name, now).filter(|service| service.file.is_watched && status.has_permit())?;
+        let is_primary = |region: &str| service.role(region).is_none_or(|role| role == Role::Primary);
+        let is_harmless = !is_primary(&status.keeper.region)
+            || service
+                .file
+                .sides
+                .iter()
+                .all(|side| side.region == status.keeper.region || !is_primary(&side.region));
+        status
+            .permit
+            .as_ref()
+            .filter(|_| is_harmless && self.trusted_lease(name).is_some())
+            .map(Permit::released)
     }
 
     /// The services that have a lease, each with its lease.
@@ -57,6 +99,7 @@ impl State {
             }
             (_, None) => format!("held by {holder}, untimed until another side can take over"),
         };
+        let terms = if self.is_watched(name) { format!("not enforced; {terms}") } else { terms };
         let retained = lease.seen().keepers.iter().flatten().flat_map(|status| {
             let region = &status.keeper.region;
             status.retained.iter().map(move |port| format!("; {region} also protects {}", format_port(port)))

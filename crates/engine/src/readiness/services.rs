@@ -22,9 +22,10 @@ use crate::triggers::firing::silent_region;
 const MIN_LIFETIME_MS: u64 = 10_000;
 
 impl State {
-    /// Each region in which a service is active, with the recovery from its loss if there is one.
+    /// Each region in which a service is active, with the recovery from its loss if there is one. A watched service has none.
     pub fn recoveries(&self, name: &str) -> Vec<(String, Option<Scenario>)> {
-        let sides = self.service(name).into_iter().flat_map(|(_, record)| &record.sides);
+        let service = self.service(name).filter(|(service, _)| !service.is_watched());
+        let sides = service.into_iter().flat_map(|(_, record)| &record.sides);
         let active =
             sides.filter(|(region, side)| *self.regions().activity(region, side) == Activity::Active);
         active.map(|(region, _)| (region.clone(), self.recovery_of(name, region))).collect()

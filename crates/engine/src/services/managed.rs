@@ -15,7 +15,7 @@ mod traffic;
 
 use baton_lease::Lease;
 use baton_plan::canary::Canary;
-use baton_plan::managed::{Job, Managed, SEEN_LOG, SERVER_NUMBERS};
+use baton_plan::managed::{Job, Managed, SEEN_LOG, SERVER_NUMBERS, WATCHED};
 use baton_plan::since::Rules;
 
 pub use self::entry_points::Arrival;
@@ -245,6 +245,7 @@ impl<'a> ManagedService<'a> {
             .filter(|_| self.primary() == Some(region) && !self.record.is_promoting());
         [
             (SERVER_NUMBERS, Some(numbers.join(",")).filter(|text| !text.is_empty())),
+            (WATCHED, self.file.is_watched.then(|| true.to_string())),
             (SEEN_LOG, seen.map(|(position, checksum)| format!("{position}:{checksum}"))),
         ]
         .into_iter()

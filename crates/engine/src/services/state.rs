@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::clients::Clients;
 use crate::derived::Derived;
 use crate::log::{AgentInstance, Direction, Moment, Stamp};
-use crate::managed::ManagedState;
+use crate::managed::{ManagedState, Watch};
 use crate::services::moves::NewestMove;
 
 /// The records of all services.
@@ -99,6 +99,8 @@ pub struct ServiceState {
     pub(super) managed: Option<Box<ManagedState>>,
     #[serde(with = "since_6")]
     pub(super) clients: Arc<Clients>,
+    #[serde(with = "baton_plan::stored::since_8")]
+    pub(super) watch: Option<Arc<Watch>>,
 }
 
 /// A time in which a service is not known to serve as it should.

@@ -11,6 +11,7 @@ use baton_engine::State;
 use baton_identity::accept::Caller;
 use baton_identity::name::{Name, VerifiedIdentity};
 use baton_lease::{Lease, Report};
+use baton_plan::params::is_region;
 use baton_transport::connect::{Connect, endpoint};
 use tonic::{Request, Response, Status};
 
@@ -44,7 +45,8 @@ impl LeasesService {
         &self,
         request: Request<RenewLeasesRequest>,
     ) -> Result<Response<RenewLeasesResponse>, Status> {
-        let (caller, request) = (caller_of(request.extensions()), request.into_inner());
+        let (caller, address, request) =
+            (caller_of(request.extensions()), request.remote_addr(), request.into_inner());
         let mut response = RenewLeasesResponse { servers: self.cluster.addresses(), ..Default::default() };
         if self.leader_term.borrow().is_none() && !request.forward {
             return Ok(Response::new(response));
@@ -55,6 +57,15 @@ impl LeasesService {
         let term = self.leader_term.borrow().clone();
         if let Some(term) = term {
             reports.iter().for_each(|(service, report)| keepers::hear(&term, service, report.clone()));
+            let region =
+                request.region.as_ref().or(reports.first().map(|(_, one)| &one.status.keeper.region));
+            if let Some(region) = region.filter(|region| !request.can_watch && is_region(region)) {
+                let name = match &caller {
+                    Caller::Proven(proven) => Some(proven.name.to_string()),
+                    _ => address.map(|address| address.ip().to_string()),
+                };
+                keepers::note_outdated(&term, region, name.unwrap_or_default());
+            }
         }
         let is_confirmed = self.leader_term.borrow().is_some() && self.cluster.linearize().await.is_ok();
         let Some(term) = self.leader_term.borrow().clone().filter(|_| is_confirmed) else {
@@ -91,7 +102,7 @@ impl LeasesService {
         let (known, mut applied) = (request.into_inner(), self.cluster.machine().applied());
         loop {
             let numbers: Vec<u64> = self.cluster.read(|state| {
-                known.services.iter().map(|name| state.trusted_lease(name).map_or(0, Lease::number)).collect()
+                known.services.iter().map(|name| state.named_lease(name).map_or(0, Lease::number)).collect()
             });
             if numbers != known.numbers {
                 let permits = self.cluster.read(|state| changed_permits(state, &known));
@@ -108,7 +119,7 @@ impl LeasesService {
 /// A keeper that has just begun to watch gets none, because it asks for all of them anyway.
 fn changed_permits(state: &State, known: &WatchLeasesRequest) -> BTreeMap<String, String> {
     let changed = known.services.iter().zip(&known.numbers).filter_map(|(name, number)| {
-        let permit = state.trusted_lease(name)?.permit().filter(|permit| permit.number > *number)?;
+        let permit = state.named_lease(name)?.permit().filter(|permit| permit.number > *number)?;
         Some((name.clone(), serde_json::to_string(permit).ok()?))
     });
     changed.collect()

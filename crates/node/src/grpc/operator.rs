@@ -14,6 +14,7 @@ mod hosts;
 mod list_runs;
 mod logins;
 mod members;
+mod modes;
 mod moves;
 mod notes;
 mod output;

@@ -12,6 +12,7 @@ mod run;
 pub(crate) mod services;
 mod shared;
 mod step;
+mod watch;
 
 pub(crate) use automations::{automations, effects, firing};
 pub(crate) use contacts::mark_silent_regions;

@@ -9,7 +9,9 @@ use std::time::Duration;
 use baton_api::{LeasedSide, LeasedSides};
 use baton_engine::clients::{ClientNews, RenewalGap};
 use baton_engine::{Command, Stamp, State};
-use baton_lease::{Leader, Lease, Observation, Permit, Ports, Progress, RENEW_INTERVAL_MS, Report, Status};
+use baton_lease::{
+    Leader, Lease, Observation, Permit, Ports, Progress, RENEW_INTERVAL_MS, Report, Status, WATCH_MARK,
+};
 use baton_plan::finding;
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
@@ -38,22 +40,25 @@ const QUORUM_TIMEOUT: Duration = Duration::from_secs(2);
 /// The promises and reports of one term.
 #[derive(Default)]
 pub(super) struct Keepers {
-    /// By service. The state is read under this lock, so that no promise can slip in after a revocation was seen.
+    /// By the name of the lease. The state is read under this lock, so that no promise can slip in after a revocation was seen.
     leaders: Mutex<BTreeMap<String, Leader>>,
     /// By region. All of its keepers ask for the same list.
     sides: Mutex<BTreeMap<String, (Instant, LeasedSides)>>,
+    /// By region and name: when a keeper that cannot watch has last asked.
+    outdated: Mutex<BTreeMap<(String, String), Instant>>,
     news: Notify,
 }
 
 fn with_leader<T>(
     term: &LeaderTerm,
-    service: &str,
+    lease_name: &str,
     act: impl FnOnce(&State, &Lease, &mut Leader, u64) -> T,
 ) -> Option<T> {
     let mut leaders = lock_in_place(&term.keepers.leaders);
     term.cluster.read(|state| {
-        let (lease, now_ms) = (state.trusted_lease(service)?, term.clock.now().time_ms);
-        let leader = leaders.entry(service.to_owned()).or_insert_with(|| Leader::continuing(lease, now_ms));
+        let (lease, now_ms) = (state.named_lease(lease_name)?, term.clock.now().time_ms);
+        let leader =
+            leaders.entry(lease_name.to_owned()).or_insert_with(|| Leader::continuing(lease, now_ms));
         Some(act(state, lease, leader, now_ms))
     })
 }
@@ -74,7 +79,23 @@ pub(crate) fn hear(term: &LeaderTerm, service: &str, report: Report) {
 
 /// The permit of a service. The caller has made a linearizable read since the request came.
 pub(crate) fn answer(term: &LeaderTerm, service: &str, status: &Status) -> Option<Permit> {
-    with_leader(term, service, |_, lease, leader, now_ms| leader.answer(lease, status, now_ms))?
+    with_leader(term, service, |_, lease, leader, now_ms| leader.answer(lease, status, now_ms))
+        .unwrap_or_else(|| term.cluster.read(|state| state.late_release(service, status, term.clock.now())))
+}
+
+/// Notes a keeper whose release cannot watch.
+pub(crate) fn note_outdated(term: &LeaderTerm, region: &str, name: String) {
+    let mut outdated = lock_in_place(&term.keepers.outdated);
+    outdated.retain(|_, asked| asked.elapsed() < REPORT_TIMEOUT);
+    outdated.insert((region.to_owned(), name), Instant::now());
+}
+
+/// The names of those that run in a region.
+pub(crate) fn outdated_in(term: &LeaderTerm, region: &str) -> Vec<String> {
+    let outdated = lock_in_place(&term.keepers.outdated);
+    let running =
+        outdated.iter().filter(|((own, _), asked)| own == region && asked.elapsed() < REPORT_TIMEOUT);
+    running.map(|((_, name), _)| name.clone()).collect()
 }
 
 /// The sides in a region that need a keeper. Each keeper there picks those of its own host.
@@ -96,10 +117,19 @@ fn sides_in(state: &State, region: &str) -> LeasedSides {
         let open =
             service.findings(region).filter(|one| one.name == finding::PORTS).flat_map(|one| &one.objects);
         let further_ports = open.filter_map(|port| port.parse().ok()).collect();
-        Some(LeasedSide { service: name.to_owned(), host: host.to_owned(), port: port.into(), further_ports })
+        Some(LeasedSide {
+            service: state.lease_name(name),
+            host: host.to_owned(),
+            port: port.into(),
+            further_ports,
+        })
     });
-    let sides = Vec::from_iter(sides);
-    LeasedSides { digest: BuildHasherDefault::<DefaultHasher>::default().hash_one(&sides), sides }
+    let (watched, sides): (Vec<_>, Vec<_>) = sides.partition(|side| side.service.contains(WATCH_MARK));
+    LeasedSides {
+        digest: BuildHasherDefault::<DefaultHasher>::default().hash_one((&sides, &watched)),
+        sides,
+        watched,
+    }
 }
 
 /// Waits until the keepers in these regions report anew, because the record still shows one that has just died.
@@ -134,7 +164,7 @@ async fn backdate(term: &LeaderTerm) {
         let (mut leaders, now_ms) = (lock_in_place(&term.keepers.leaders), term.clock.now().time_ms);
         term.cluster.read(|state| {
             for (name, lease) in state.leases() {
-                leaders.entry(name.to_owned()).or_insert_with(|| Leader::continuing(lease, now_ms));
+                leaders.entry(state.lease_name(name)).or_insert_with(|| Leader::continuing(lease, now_ms));
             }
         });
         if leaders.is_empty() {
@@ -148,7 +178,7 @@ async fn backdate(term: &LeaderTerm) {
     let quorum_ms = term.clock.now().time_ms.saturating_sub(silence_ms);
     term.cluster.read(|state| {
         for (name, leader) in leaders.iter_mut() {
-            let timer_ms = state.trusted_lease(name).and_then(Lease::timer_ms).unwrap_or(0);
+            let timer_ms = state.named_lease(name).and_then(Lease::timer_ms).unwrap_or(0);
             leader.backdate(began_ms, quorum_ms.max(began_ms.saturating_sub(timer_ms / 2)));
         }
     });
@@ -189,7 +219,9 @@ impl Pending {
             Command::ObserveLease { service, seen, .. } => {
                 _ = self.observations.insert(service.clone(), seen.clone())
             }
-            Command::RecordClients { service, .. } => _ = self.missed_renewals.insert(service.clone()),
+            Command::RecordClients { service, .. } | Command::Steer { service, .. } => {
+                _ = self.missed_renewals.insert(service.clone())
+            }
             _ => {}
         }
     }
@@ -199,7 +231,9 @@ impl Pending {
             Command::ObserveLease { service, seen, .. } if self.observations.get(service) == Some(seen) => {
                 self.observations.remove(service);
             }
-            Command::RecordClients { service, .. } => _ = self.missed_renewals.remove(service),
+            Command::RecordClients { service, .. } | Command::Steer { service, .. } => {
+                _ = self.missed_renewals.remove(service)
+            }
             _ => {}
         }
     }
@@ -245,10 +279,11 @@ fn changes(term: &LeaderTerm, pending: &Pending) -> Vec<Command> {
         return Vec::new();
     }
     term.cluster.read(|state| {
-        leaders.retain(|name, _| state.trusted_lease(name).is_some());
+        leaders.retain(|name, _| state.named_lease(name).is_some());
         let changes = state.leases().filter_map(|(name, _)| {
             let (lease, now_ms) = (state.trusted_lease(name)?, term.clock.now().time_ms);
-            let leader = leaders.entry(name.to_owned()).or_insert_with(|| Leader::continuing(lease, now_ms));
+            let leader =
+                leaders.entry(state.lease_name(name)).or_insert_with(|| Leader::continuing(lease, now_ms));
             leader.forget(|keeper, heard_ms| {
                 // A request may have passed its check just before the revocation.
                 state.access.revoked.contains_key(keeper)
@@ -276,6 +311,7 @@ fn changes(term: &LeaderTerm, pending: &Pending) -> Vec<Command> {
         let changes = Vec::from_iter(changes);
         let missed = leaders
             .iter()
+            .filter_map(|(name, leader)| Some((state.leased_service(name)?, leader)))
             .filter(|(name, _)| !pending.missed_renewals.contains(*name))
             .filter_map(|(name, leader)| missed_renewals(state, name, leader, term.clock.now()));
         changes.into_iter().chain(missed).collect()
@@ -283,7 +319,14 @@ fn changes(term: &LeaderTerm, pending: &Pending) -> Vec<Command> {
 }
 
 fn missed_renewals(state: &State, name: &str, leader: &Leader, now: Stamp) -> Option<Command> {
-    let clients = state.service(name).filter(|_| state.rules().watches_clients())?.1.clients();
+    let record = state.service(name).filter(|_| state.rules().watches_clients())?.1;
+    if let Some(order) =
+        leader.lapses(now.time_ms).find_map(|lapse| baton_pilot::lapse_order(state, name, lapse, now))
+    {
+        let (service, generation) = (name.to_owned(), record.generation);
+        return Some(Command::Steer { service, generation, orders: vec![order], salt: String::new() });
+    }
+    let clients = record.clients();
     let mut gaps = leader.gaps(now.time_ms).filter(|_| state.rules().records_renewal_gaps()).map(|gap| {
         RenewalGap { lasted_ms: gap.lasted_ms, ended_wall_ms: now.earlier_by(gap.ago_ms).wall_ms }
     });

@@ -55,7 +55,12 @@ impl Sessions {
 
     /// The agents that have connected to this leader with a release before 0.7, which lacks the drivers in Rust.
     pub(crate) fn agents_without_drivers(&self) -> Vec<String> {
-        let is_old = |release: &str| release.split('.').map_while(|part| part.parse::<u32>().ok()).lt([0, 7]);
+        self.agents_before([0, 7])
+    }
+
+    /// The agents that have connected to this leader with an earlier release than this one.
+    pub(crate) fn agents_before(&self, first: [u32; 2]) -> Vec<String> {
+        let is_old = |release: &str| release.split('.').map_while(|part| part.parse::<u32>().ok()).lt(first);
         self.0
             .iter()
             .filter(|(_, connected)| is_old(&connected.release))

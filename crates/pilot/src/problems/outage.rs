@@ -16,7 +16,7 @@ use crate::verdict::Why;
 /// A side that has changed this recently may be about to serve. That delays a page only in the first minutes of an outage.
 const RETURN_MS: u64 = 5000;
 
-pub(super) fn outage<'a>(facts: &Facts<'a>, why: Why<'a>) -> Option<Concern> {
+pub(crate) fn outage<'a>(facts: &Facts<'a>, why: Why<'a>) -> Option<Concern> {
     let (name, primary) = (facts.service.name, facts.primary);
     let serves = facts.condition.serves();
     if serves == Some(true) {

@@ -71,6 +71,9 @@ impl State {
                 self.datasets.register(at, self.automations.dataset(&name), dataset);
                 None
             }
+            Automation::Service(service) if self.must_release_for(service) => {
+                return self.go_down(at, request, service, source).map(|()| false);
+            }
             Automation::Service(service) => {
                 self.register_service(at, request, service, source)?;
                 None

@@ -50,20 +50,20 @@ impl State {
         match kind {
             Kind::Trigger => self.end_watch(at, name),
             Kind::Dataset => self.datasets.delete(name),
-            Kind::Service if self.services.is_managed(name) => {
-                if !self.delete_managed(at, name)? {
-                    return Ok(());
-                }
-            }
+            Kind::Service if self.services.is_managed(name) => return self.release_managed(at, name, None),
             Kind::Service => self.delete_service(name)?,
             Kind::Drill if self.rules().deletes_plans() => {
                 self.mark_deleted(at.stamp.time_ms, &PlanKind::Drill.plan(name));
             }
             Kind::Drill | Kind::Notification => {}
         }
+        self.forget_automation(kind, name);
+        Ok(())
+    }
+
+    pub(crate) fn forget_automation(&mut self, kind: Kind, name: &str) {
         self.automations.delete(kind, name);
         self.sets.remove(&DocumentKind::from(kind).id(name));
-        Ok(())
     }
 
     /// Turns everything that starts by itself off, or on again.

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use baton_plan::Automation;
+use baton_plan::managed::Job;
 
 use crate::cluster::requests::ALL_PLANS;
 use crate::command::Command;
@@ -46,6 +47,7 @@ impl State {
             Automation::Drill(drill) => vec![drill.target.clone()],
             Automation::Notification(notification) => notification.plans.clone(),
             Automation::Dataset(_) => or_name(self.plans_recovering(name)),
+            Automation::Service(service) if service.is_watched() => vec![Job::Move.plan(name)],
             Automation::Service(service) if service.managed.is_some() => {
                 Vec::from_iter(service.plans().cloned())
             }

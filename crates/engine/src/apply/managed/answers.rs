@@ -27,7 +27,11 @@ impl State {
             },
         };
         let was_promoting = service.record.is_promoting() && service.primary() == Some(region);
+        let is_watched = service.file.is_watched;
         self.services.change_managed(at, name, Some("its status"), |record| {
+            if is_watched {
+                record.forget_divergence(region);
+            }
             record.note_status(region, answer.clone(), surroundings, asked, at.stamp, rules);
             if rules.records_entry_points() {
                 record.note_arrival();

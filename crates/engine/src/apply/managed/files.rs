@@ -8,7 +8,7 @@ use baton_plan::{Automation, Plan};
 
 use crate::apply::start::Start;
 use crate::log::{Answer, Moment, Rejection, Reply, Request};
-use crate::managed::{Next, Topology};
+use crate::managed::{Next, NextFile, Topology};
 use crate::plans::document::{ChangeSet, Conflict, Document, DocumentId, DocumentKind};
 use crate::plans::kind::PlanKind;
 use crate::run::intent::changed_services;
@@ -149,6 +149,9 @@ impl State {
                 "the service needs the name `{plan}` for a plan of its own; delete that plan with `baton plan delete {plan}`, or rename the service"
             ));
         }
+        if new.is_watched() || self.is_watched(name) {
+            return self.check_change_of_mode(new);
+        }
         let managed = self.records().managed(name);
         let holder = self.locks.holder(self.rules(), &lock_of_service(name)).map(|lock| &lock.owner.run);
         let moves = managed
@@ -244,28 +247,58 @@ impl State {
         }
     }
 
-    /// Begins to delete a managed service. True if it is gone; otherwise its keepers must open their ports first.
-    pub(crate) fn delete_managed(&mut self, at: Moment, name: &str) -> Result<bool, Rejection> {
+    /// Releases the servers of a managed service, and ends its lease. The service is then deleted, or gets the `next` file.
+    /// Each step that has to wait calls this again.
+    pub(crate) fn release_managed(
+        &mut self,
+        at: Moment,
+        name: &str,
+        next: Option<Box<NextFile>>,
+    ) -> Result<(), Rejection> {
+        if !self.is_watched(name) && !self.end_management(at, name, next.clone())? {
+            return Ok(());
+        }
+        self.replace_generated_plans(at, &Request::new("", ""), name, None);
+        if let Some(next) = next {
+            let NextFile { service, source, operator } = *next;
+            self.services.keep_only_reports(at, name, true);
+            // Another service may have taken one of its new sides meanwhile.
+            if self
+                .store_automation(at, &Request::new("", &operator), &Automation::Service(service), &source)
+                .is_ok()
+            {
+                return Ok(());
+            }
+        }
+        self.services.delete(name);
+        self.forget_automation(Kind::Service, name);
+        Ok(())
+    }
+
+    /// False while a server is not released, or a keeper has not opened its ports.
+    fn end_management(
+        &mut self,
+        at: Moment,
+        name: &str,
+        next: Option<Box<NextFile>>,
+    ) -> Result<bool, Rejection> {
         let Some((service, record)) = self.service(name) else { return Ok(true) };
         if let Some(run) = record.managed().and_then(|managed| managed.tasks.keys().next()) {
             return Err(Rejection::Refused(format!(
-                "service `{name}` cannot be deleted while {run} changes it; run `baton service pause {name}`, and wait for the run's end"
+                "service `{name}` cannot be {} while {run} changes it; run `baton service pause {name}`, and wait for the run's end",
+                if next.is_some() { "released" } else { "deleted" }
             )));
         }
         self.records().managed(name).map_or(Ok(()), |service| require_maintained_side(&service, None))?;
         let mut unleased = service.clone();
         unleased.lease_ms = None;
         self.records().check_lease_change(name, Some(&unleased))?;
+        self.services.change_managed(at, name, None, |record| record.next_file = next);
         if !self.release_servers(at, name) {
             return Ok(false);
         }
         self.services.register_lease(at, &unleased, self.tokens, self.rules());
-        if self.service(name).is_some_and(|(_, record)| record.lease().is_some()) {
-            return Ok(false);
-        }
-        self.replace_generated_plans(at, &Request::new("", ""), name, None);
-        self.services.delete(name);
-        Ok(true)
+        Ok(self.service(name).is_none_or(|(_, record)| record.lease().is_none()))
     }
 
     /// True once no side is left to release. A repeated deletion gives up the sides on which that cannot work.
@@ -309,7 +342,8 @@ impl State {
             None => service.file.has_data(),
         });
         if is_due {
-            let _ = self.delete_automation(at, Kind::Service, name);
+            let next = self.records().managed(name).and_then(|service| service.record.next_file.clone());
+            let _ = self.release_managed(at, name, next);
         }
     }
 

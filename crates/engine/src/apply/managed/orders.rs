@@ -99,6 +99,7 @@ impl State {
             is_held && !self.continues_failover(name, order) || self.reconciliation.unconfirmed.is_some();
         match order {
             Order::Report(report) => self.report_health(at, name, report),
+            _ if service.file.is_watched => self.record_watch(at, name, order)?,
             Order::Close(region) => self.services.change_lease(at, (name, region), Lease::revoke),
             Order::Cancel(run) if let Some(task) = service.record.tasks.get(run) => {
                 let reason = if service.is_primary_back(task) {

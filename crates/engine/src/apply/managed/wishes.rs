@@ -4,6 +4,7 @@ use baton_lease::{Lease, Ports};
 use baton_plan::managed::Job;
 use baton_plan::params::is_in_site;
 
+use super::watch::only_watched;
 use crate::log::{Answer, Mode, Moment, MoveRequest, MoveResult, Rejection, Reply, Request, ServiceMove};
 use crate::managed::{Acceptance, Next, Pause, Relation, Role, Task, Topology, Wish};
 use crate::services::managed::{ManagedService, Obstacle};
@@ -33,6 +34,7 @@ impl State {
                     .then(|| Pause { operator: request.operator.clone(), reason: reason.to_owned() });
                 self.services.change_managed(at, name, None, |record| record.set_pause(pause, now_ms, rules));
             }
+            _ if service.file.is_watched => return Err(Rejection::Refused(only_watched(name))),
             Wish::Restart { maintains } => self.begin_restart(at, &request.operator, name, *maintains)?,
             Wish::CancelRestart => self.cancel_restart(at, name)?,
             Wish::Discard(region) => {
@@ -77,9 +79,13 @@ impl State {
         wanted: &MoveRequest,
         site: &str,
     ) -> Result<ServiceMove, String> {
+        if service.file.is_watched {
+            return Err(only_watched(service.name));
+        }
         let is_left = |region: &str| is_in_site(site, region);
         let beside = service.file.beside.as_ref().and_then(|other| {
-            let moves_too = wanted.services.is_empty() || wanted.services.contains(other);
+            let moves_too =
+                (wanted.services.is_empty() || wanted.services.contains(other)) && !self.is_watched(other);
             let asked = wanted.to.as_deref().or_else(|| {
                 self.service(other)?.0.active.first().map(String::as_str).filter(|_| wanted.is_home)
             });
@@ -175,7 +181,9 @@ impl State {
         let (service, now_ms) = (self.require_managed(name)?, at.stamp.time_ms);
         let is_seen =
             if service.lease.is_some() { service.has_keeper(region) } else { service.has_agent(region) };
-        if service.topology == Topology::ActiveActive {
+        if service.file.is_watched {
+            return Err(Rejection::Refused(only_watched(name)));
+        } else if service.topology == Topology::ActiveActive {
             let flag = if is_active { "--to" } else { "--from" };
             return Err(Rejection::Refused(format!(
                 "Baton sets the traffic of {name} itself; run `baton service move {name} {flag} {region}`"

@@ -22,6 +22,11 @@ impl State {
             for name in Vec::from_iter(watched.map(|service| service.about.name.clone())) {
                 self.services.change_clients(&name, |clients| clients.note_unrecorded(from_ms, until_ms));
             }
+            for name in
+                Vec::from_iter(self.service_names().filter(|name| self.is_watched(name)).map(str::to_owned))
+            {
+                self.services.change_watch(&name, |watch| watch.note_unrecorded(from_ms, until_ms));
+            }
         }
     }
 

@@ -32,7 +32,9 @@ impl State {
             }
         }
         let name = &service.about.name;
-        let is_new = self.service(name).is_none();
+        let is_watched = service.is_watched();
+        let begins_anew = is_watched || self.is_watched(name);
+        let is_new = begins_anew || self.service(name).is_none();
         if self.service(name).is_none_or(|(old, _)| old != service)
             || self
                 .records()
@@ -44,6 +46,10 @@ impl State {
             } else {
                 self.records().require_active_regions(service)?;
                 self.records().check_lease_change(name, Some(service))?;
+            }
+            if begins_anew {
+                self.services.register(service);
+                self.services.keep_only_reports(at, name, is_watched);
             }
             let servers = self.new_servers(service);
             self.replace_generated_plans(at, request, name, Some((service, source)));

@@ -17,6 +17,7 @@ use tonic::Status;
 
 use self::draft::Draft;
 use super::automations::managed_warnings;
+use super::modes::host_changes;
 use super::{Handled, OperatorService, without_roles};
 use crate::access::claims::is_reserved;
 use crate::blocking::in_place;
@@ -51,9 +52,14 @@ impl OperatorService {
             }
         }
         if is_needed {
-            self.require_no_rival(&automations).await?;
+            self.require_fit_hosts(&automations).await?;
         } else if request.dry_run {
             response.warnings.extend(self.foresee_stops(&automations).await?);
+            let obstacles = self.obstacles_on_hosts(&automations).await?;
+            response
+                .warnings
+                .extend(obstacles.iter().map(|text| format!("an apply would be refused now: {text}")));
+            response.host_changes = host_changes(&state, &automations);
         }
         let request = without_roles(request.request_id, request.operator);
         let command = Command::Apply { request, digest, changes: Box::new(changes) };

@@ -93,7 +93,7 @@ impl OperatorService {
         self.require_author(caller, &automation)?;
         self.require_author_of_moves(caller, &automation)?;
         self.require_author_of_registered(caller, found, &automation.about().name)?;
-        self.require_no_rival(&[&automation]).await?;
+        self.require_fit_hosts(&[&automation]).await?;
         let request = without_roles(request_id, operator);
         let id = DocumentKind::from(found).id(&automation.about().name);
         let is_new = self.cluster.read(|state| state.source_of(&id).is_none());
@@ -513,6 +513,11 @@ fn limits_of_driver(file: &Managed) -> Vec<String> {
 pub(super) fn managed_warnings(state: &State, name: &str) -> Vec<String> {
     let Some(service) = state.managed(name, state.stamp) else { return Vec::new() };
     let mut warnings = Vec::new();
+    if service.record.is_going_down() {
+        return vec![format!(
+            "Baton manages {name} until its servers are released and its keepers have opened their ports; start another tool only when `baton service show {name}` has `failover: watch`"
+        )];
+    }
     for side in &service.file.sides {
         let ManagedSide { region, agent, .. } = side;
         if service.agent(region).is_none() {

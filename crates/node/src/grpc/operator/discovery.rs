@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use baton_api::{DiscoverRequest, DiscoverResponse};
 use baton_plan::Automation;
-use baton_plan::finding::{self, Finding};
 use baton_plan::managed::{Managed, ManagedSide};
 use baton_plan::plan::{Command, Probe};
 use futures::future::join_all;
@@ -20,8 +19,7 @@ use crate::leader::term::LeaderTerm;
 const DISCOVER: &str = r#"exec "$BATON_PROGRAM" driver host discover"#;
 const DISCOVER_TIMEOUT_MS: u64 = 40_000;
 const MAX_QUESTION_BYTES: usize = 64 << 10;
-/// A side that takes longer gets the finding once its service is registered.
-const RIVAL_TIMEOUT: Duration = Duration::from_secs(4);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(4);
 
 impl OperatorService {
     pub(super) async fn handle_discover(&self, request: DiscoverRequest) -> Handled<DiscoverResponse> {
@@ -46,27 +44,6 @@ impl OperatorService {
         Ok(response)
     }
 
-    /// Refuses new services whose servers another program fails over.
-    pub(super) async fn require_no_rival(&self, automations: &[&Automation]) -> Result<(), Status> {
-        let (term, mut questions) = (self.require_leader()?, Vec::new());
-        for automation in automations {
-            if let Automation::Service(service) = automation
-                && let Some(file) = &service.managed
-                && self.cluster.read(|state| state.managed(&service.about.name, state.stamp).is_none())
-            {
-                for side in &file.sides {
-                    questions.push(find_rival(&term, &service.about.name, file, side));
-                }
-            }
-        }
-        join_all(questions)
-            .await
-            .into_iter()
-            .flatten()
-            .next()
-            .map_or(Ok(()), |text| Err(Status::aborted(text)))
-    }
-
     /// Names the sides without data that run now, and that these files would stop.
     pub(super) async fn foresee_stops(&self, automations: &[&Automation]) -> Handled<Vec<String>> {
         let term = self.require_leader()?;
@@ -83,7 +60,7 @@ impl OperatorService {
 async fn find_stops(term: &LeaderTerm, name: &str, file: &Managed) -> Vec<String> {
     let runs = async |side: &ManagedSide| {
         let role =
-            timeout(RIVAL_TIMEOUT, ask(term, &side.agent, &file.status, file.values(side, None), "role"));
+            timeout(STATUS_TIMEOUT, ask(term, &side.agent, &file.status, file.values(side, None), "role"));
         Some(role.await.ok()?.ok()?.trim() != "stopped")
     };
     let answers = join_all(file.sides.iter().map(runs)).await;
@@ -106,19 +83,7 @@ async fn find_stops(term: &LeaderTerm, name: &str, file: &Managed) -> Vec<String
     texts.collect()
 }
 
-async fn find_rival(term: &LeaderTerm, service: &str, file: &Managed, side: &ManagedSide) -> Option<String> {
-    let mut params = file.values(side, None);
-    params.insert(finding::IS_NEW.to_owned(), true.to_string());
-    let answer =
-        timeout(RIVAL_TIMEOUT, ask(term, &side.agent, file.examine.as_ref()?, params, finding::OUTPUT));
-    let found = Finding::parse_all(&answer.await.ok()?.ok()?).ok()?;
-    let rival = found
-        .into_iter()
-        .find(|one| one.name == finding::RIVAL && !one.is_accepted(|name| side.value(name)))?;
-    Some(format!("nothing was applied: {service} in {}: {}", side.region, rival.text))
-}
-
-async fn ask(
+pub(super) async fn ask(
     term: &LeaderTerm,
     agent: &str,
     probe: &Probe,

@@ -10,8 +10,8 @@ use baton_lease::Lease;
 use baton_pilot::describe_entry_point;
 use baton_plan::managed::ManagedSide;
 
-use super::clients;
 use super::readiness::{problem, recoveries};
+use super::{clients, watch};
 use crate::clock::wall_ms;
 
 /// A list of all services has only the newest outages of each.
@@ -59,7 +59,11 @@ pub(crate) fn service(state: &State, name: &str, is_listed: bool) -> Option<api:
         poolers: managed.as_ref().map(poolers).unwrap_or_default(),
         entry_points: managed.as_ref().map(entry_points).unwrap_or_default(),
         restart: managed.as_ref().and_then(|managed| restart(state, managed)),
-        can_move: managed.is_some() || service.move_plan.is_some() || service.join_plan.is_some(),
+        failover: managed.as_ref().map_or("", |managed| managed.file.failover()).to_owned(),
+        watch: watch::report(state, name, &decision, now, is_listed),
+        can_move: managed.is_some() && !service.is_watched()
+            || service.move_plan.is_some()
+            || service.join_plan.is_some(),
         problems: decision.problems.into_iter().map(problem).collect(),
         plans: state.plans_changing(name),
         data: service.data.clone(),
@@ -169,10 +173,9 @@ fn side(service: &ManagedService<'_>, side: &ManagedSide) -> api::ManagedSideVie
         position: status.and_then(|status| status.position),
         lineage: status.and_then(|status| status.lineage.clone()).unwrap_or_default(),
         follows: service.follows(region),
-        open: service
-            .file
-            .has_data()
-            .then(|| keeper.map_or(service.is_open(region), |keeper| keeper.is_open)),
+        open: service.file.has_data().then(|| {
+            service.file.is_watched || keeper.map_or(service.is_open(region), |keeper| keeper.is_open)
+        }),
         loss_ms: match service.primary() == Some(region) {
             // A primary that has restarted with older data can be promoted in place.
             true => service
@@ -190,7 +193,8 @@ fn side(service: &ManagedService<'_>, side: &ManagedSide) -> api::ManagedSideVie
             .unwrap_or_default(),
         may_take_over: side.may_take_over,
         unfenced: service.unfenced(region).filter(|_| service.file.has_data()).unwrap_or_default().to_owned(),
-        has_own_commits: service.record.sides.get(region).is_some_and(SideState::has_own_commits),
+        has_own_commits: !service.file.is_watched
+            && service.record.sides.get(region).is_some_and(SideState::has_own_commits),
         sick: share.is_some_and(|share| share.is_sick),
     }
 }

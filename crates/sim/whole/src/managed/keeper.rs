@@ -58,7 +58,7 @@ async fn ask(member: usize, report: &Report) -> Option<Permit> {
     let channel = SimulatedNetwork.connect(&endpoint(&coordinator::address(member)).ok()?).await.ok()?;
     let reports = [(SERVICE.to_owned(), serde_json::to_string(report).ok()?)].into();
     let response = LeasesClient::new(channel)
-        .renew_leases(RenewLeasesRequest { sides_digest: 0, region: None, reports, forward: false })
+        .renew_leases(RenewLeasesRequest { reports, ..Default::default() })
         .await
         .ok()?;
     serde_json::from_str(response.get_ref().permits.get(SERVICE)?).ok()
