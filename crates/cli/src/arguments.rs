@@ -13,7 +13,7 @@ use clap::{CommandFactory, Parser, Subcommand};
 use crate::commands::{
     access, agent, apply, audit, automation, cert, cluster, completion, console, context, data, dev,
     discover, drill, host, init, join, keeper, leave, lock, login, notification, plan, ready, region, report,
-    resource, run, server, service, signal, status, trigger,
+    resource, run, server, service, signal, status, support, trigger,
 };
 use crate::demo;
 use crate::failure::{Exit, Failure};
@@ -143,7 +143,11 @@ pub(crate) enum Command {
     /// Manage coordinators, the leader, upgrades and backups
     #[command(subcommand)]
     Cluster(cluster::Command),
-    /// Report on recovery objectives, practice and reviews
+    /// Write the state, recent decisions, and this host's logs and settings to one file
+    ///
+    /// It masks passwords, keys and tokens, leaves out your own commands, and works without a quorum.
+    Support(support::SupportArgs),
+    /// Report on watched services, recovery objectives, practice and reviews
     #[command(subcommand)]
     Report(report::Command),
     /// Create, renew and revoke certificates
@@ -196,6 +200,7 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
         Command::Lock(lock::Command::List(arguments)) => lock::list(arguments).await,
         Command::Resource(command) => resource::run(command).await,
         Command::Cluster(command) => cluster::run(command).await,
+        Command::Support(arguments) => support::run(arguments).await,
         Command::Report(command) => report::run(command).await,
         Command::Cert(command) => cert::run(command).await,
         Command::Access(command) => access::run(command).await,

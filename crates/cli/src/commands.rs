@@ -34,6 +34,7 @@ pub(crate) mod server;
 pub(crate) mod service;
 pub(crate) mod signal;
 pub(crate) mod status;
+pub(crate) mod support;
 pub(crate) mod trigger;
 
 use tokio::signal::unix::{self, SignalKind};

@@ -34,9 +34,10 @@ const RARE: [(&str, &[&str], &str); 14] = [
             "lock",
             "resource",
             "audit",
+            "support",
             "completion",
         ],
-        "a set-up by hand, certificates, further clusters, notifications, signals, locks, resources, the audit log and shell completion",
+        "a set-up by hand, certificates, further clusters, notifications, signals, locks, resources, the audit log, a support bundle and shell completion",
     ),
     ("baton access", &["revoke", "list", "provider", "account"], "existing roles and identity providers"),
     (

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use baton_client::view::{Audit, AuditRecord};
+use baton_client::{Client, Error};
 use baton_node::audit_link;
 use clap::Subcommand;
 use serde::Serialize;
@@ -67,22 +68,25 @@ impl Data for Verified {
     }
 }
 
+pub(super) async fn newest(client: &Client, limit: usize, stale: bool) -> Result<Audit, Error> {
+    let mut audit = Audit::default();
+    loop {
+        let after = audit.records.last().map_or(0, |record: &AuditRecord| record.sequence);
+        let page = client.audit(after, stale).await?;
+        audit.revision = page.revision;
+        if page.records.is_empty() {
+            break;
+        }
+        audit.records.extend(page.records);
+    }
+    audit.records.drain(..audit.records.len().saturating_sub(limit));
+    Ok(audit)
+}
+
 pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
     match command {
         Command::List { limit, read: ReadArgs { stale, connection, output } } => {
-            let client = connection.client()?;
-            let mut audit = Audit::default();
-            loop {
-                let after = audit.records.last().map_or(0, |record: &AuditRecord| record.sequence);
-                let page = client.audit(after, stale).await?;
-                audit.revision = page.revision;
-                if page.records.is_empty() {
-                    break;
-                }
-                audit.records.extend(page.records);
-            }
-            audit.records.drain(..audit.records.len().saturating_sub(limit));
-            output::print(&audit, output)
+            output::print(&newest(&connection.client()?, limit, stale).await?, output)
         }
         Command::Export { follow, mut after, connection } => {
             let client = connection.client()?;
