@@ -260,13 +260,13 @@ class Sentinel(Pair[Redis]):
 
     signs = dict.fromkeys(Moment, [("sentinel-west", r"\+(odown|switch-master)")])
 
-    def __init__(self, world: World, layout: Layout) -> None:
-        super().__init__(world, layout, Redis)
+    def __init__(self, world: World, layout: Layout, down_after_ms: int = 5000, settings: str = redis.DURABLE) -> None:
+        super().__init__(world, layout, partial(Redis, settings=settings))
         self.begin()
         primary = self.databases[layout.sides[0]]
         self.start_clients()
         wait_for("the replicas", self.is_joined)
-        settings = f"protected-mode no\nsentinel monitor shop {primary.host} {primary.port} 2\nsentinel down-after-milliseconds shop 5000\n"
+        settings = f"protected-mode no\nsentinel monitor shop {primary.host} {primary.port} 2\nsentinel down-after-milliseconds shop {down_after_ms}\n"
         for region in layout.coordinators:
             world.spawn("sentinel", region, redis.NEEDS[0], write_file(f"sentinel-{region}.conf", settings), "--sentinel")
         wait_for("the sentinels", lambda: all("sentinels=3" in self.ask(region, "INFO") for region in layout.coordinators))
@@ -284,7 +284,7 @@ class Sentinel(Pair[Redis]):
             super().start(role, region)
 
     def switch_over(self) -> None:
-        self.ask(self.layout.coordinators[0], "SENTINEL", "FAILOVER", "shop")
+        wait_for("a replica that Sentinel accepts", lambda: self.ask(self.layout.coordinators[0], "SENTINEL", "FAILOVER", "shop") == "OK")
 
 
 class System(NamedTuple):

@@ -17,6 +17,7 @@ from trials import (
     keepers,
     losses,
     managed,
+    modes,
     mysql,
     mysql_example,
     names,
@@ -39,10 +40,11 @@ from trials import (
     takeover,
     traffic,
     upgrade,
+    watch,
 )
 from trials.trial import Trial
 
-MODULES = [managed, postgres, rebuilds, stewardship, sides, redis, mysql, rescue, fallbacks, distance, upgrade, joined_upgrade, traffic, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, setup, takeover, routine, routing, entry_points, names, stack, clouds, sentinel, keepers, mysql_example, patroni, copies, losses, readiness, faults, predictions]
+MODULES = [managed, postgres, rebuilds, stewardship, sides, redis, mysql, rescue, fallbacks, distance, upgrade, joined_upgrade, traffic, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, setup, takeover, watch, modes, routine, routing, entry_points, names, stack, clouds, sentinel, keepers, mysql_example, patroni, copies, losses, readiness, faults, predictions]
 TRIALS: dict[str, Trial] = {name: trial for module in MODULES for name, trial in module.group.trials.items()}
 
 

@@ -1,0 +1,134 @@
+"""A team changes `failover`, and stops Baton. Neither may interrupt a client, whatever dies meanwhile."""
+
+import json
+import signal
+import time
+from collections.abc import Callable
+from functools import partial
+from typing import Any
+
+from failovers.pair import Baton
+from lab import postgres, redis
+from lab.postgres import Postgres
+from lab.redis import Redis
+from lab.system import attempt, run, wait_for
+from lab.world import ROOT, World, inside, write_file
+from trials.trial import Group, Suite
+from trials.watch import await_serving, report
+
+group: Group[Baton[Any]] = Group("modes", [], lambda world, kind: Baton(kind, world))
+KINDS = {"postgres": (Postgres, tuple(postgres.NEEDS)), "redis": (Redis, tuple(redis.NEEDS))}
+
+
+def apply(pair: Baton[Any], mode: str) -> None:
+    servers = list(pair.databases.values())
+    spec = servers[0].service(servers, False) | {"failover": mode}
+    file = json.dumps({"apiVersion": "baton/v1", "kind": "Service", "metadata": {"name": "shop"}, "spec": spec})
+    wait_for(f"the file with {mode}", lambda: pair.cluster.baton("apply", "-", text=file))
+
+
+def await_mode(pair: Baton[Any], mode: str) -> None:
+    wait_for(f"the mode {mode}", lambda: pair.cluster.json("service", "show", "shop")["failover"] == mode)
+    await_serving(pair.cluster)
+    for side in pair.databases:
+        wait_for(f"the firewall in {side}", lambda: bool(run(*inside(side), "nft", "list", "tables")) == (mode != "watch"))
+
+
+def there_and_back(pair: Baton[Any]) -> None:
+    errors = len(pair.client.errors)
+    for mode in ("watch", "ask", "automatic", "ask", "watch", "automatic"):
+        apply(pair, mode)
+        await_mode(pair, mode)
+    assert len(pair.client.errors) == errors, pair.client.errors
+    assert report(pair.cluster)["until"] and not report(pair.cluster)["episodes"]
+    pair.world.power_off("east")
+    wait_for("a failover", lambda: pair.client.side() == "west")
+
+
+def cut_power(region: str, pair: Baton[Any]) -> None:
+    """The unit of a server has its boot guard only while its keeper is enrolled."""
+    pair.world.power_off(region)
+    pair.boot(region)
+    pair.databases[region].launch()
+
+
+def interrupt(mode: str, fault: Callable[[Baton[Any]], object], delay_s: float, pair: Baton[Any]) -> None:
+    if mode != "watch":
+        apply(pair, "watch")
+        await_mode(pair, "watch")
+    since = time.monotonic()
+    apply(pair, mode)
+    time.sleep(delay_s)
+    fault(pair)
+    await_mode(pair, mode)
+    wait_for("the clients", pair.is_joined)
+    assert not pair.late_writes("east", since) and not pair.lost_writes()
+
+
+FAULTS: dict[str, Callable[[Baton[Any]], object]] = {"leader": lambda pair: pair.cluster.replace_leader(), "east": partial(cut_power, "east"), "west": partial(cut_power, "west")}
+for name, (kind, needs) in KINDS.items():
+    group.add(f"{name}-there-and-back", there_and_back, kind, suite=Suite.CI if kind is Redis else Suite.SOAK, needs=needs)
+for direction, goal in (("down", "watch"), ("up", "automatic")):
+    for victim, strike in FAULTS.items():
+        for moment, delay in (("at-once", 0.0), ("later", 1.5)):
+            group.add(f"{direction}-{victim}-{moment}", partial(interrupt, goal, strike, delay), Postgres, needs=tuple(postgres.NEEDS))
+
+
+def end_keeper(world: World, region: str, how: signal.Signals) -> None:
+    process = world.processes["keeper", region]
+    process.send_signal(how)
+    process.wait()
+
+
+def lease(pair: Baton[Any]) -> Any:
+    return pair.cluster.json("service", "show", "shop")["lease"]
+
+
+@group.trial(Redis, suite=Suite.CI, needs=tuple(redis.NEEDS))
+def stopped_keeper(pair: Baton[Any]) -> None:
+    world, errors = pair.world, len(pair.client.errors)
+    end_keeper(world, "east", signal.SIGTERM)
+    assert not lease(pair)["lasts_ms"]
+    pair.cluster.await_problem("shop", "so a failover needs a person")
+    wait_for("a page", pair.has_paged)
+    pair.start("keeper", "east")
+    await_serving(pair.cluster)
+
+    permit = lease(pair)["permit"]
+    end_keeper(world, "east", signal.SIGHUP)
+    pair.start("keeper", "east")
+    assert lease(pair)["permit"] == permit and len(pair.client.errors) == errors, pair.client.errors
+
+    for region in pair.layout.coordinators:
+        world.kill("coordinator", region)
+    end_keeper(world, "east", signal.SIGTERM)
+    assert "the ports [6379] close in" in (ROOT / "keeper-east.log").read_text()
+
+
+@group.trial(Redis, needs=tuple(redis.NEEDS))
+def stopped_baton(pair: Baton[Any]) -> None:
+    """All processes of Baton are stopped together, on one host after another."""
+    errors = len(pair.client.errors)
+    for region in ("east", "west", "north"):
+        processes = [pair.world.processes[role, region] for role in pair.roles(region) if role != "database"]
+        for process in processes:
+            process.terminate()
+        for process in processes:
+            process.wait()
+    pair.client.await_writes(100)
+    assert len(pair.client.errors) == errors, pair.client.errors
+
+
+@group.trial(redis.SecuredRedis, suite=Suite.CI, needs=tuple(redis.NEEDS))
+def support_bundle(pair: Baton[Any]) -> None:
+    pair.switch_over()
+    wait_for("the move", lambda: pair.client.side() == "west")
+    write_file("host/etc/baton/agent.env", 'BATON_AGENT_FLAGS="--invite baton1-hunter2hunter2"\nDB=hunter3\n')
+    log = write_file("own.log", "logs in with sesame and hunter3\n")
+    for region in ("east", "west"):
+        pair.world.kill("coordinator", region)
+    done = attempt(*pair.cluster.command, "support", "bundle.txt", "--prefix", ROOT / "host", "--log", log, "--log", ROOT / "agent-west.log")
+    text = (ROOT / "bundle.txt").read_text()
+    assert not done.returncode and "lacks" not in done.stderr, done
+    assert all(part in text for part in ("==== service shop", "==== timeline of shop-move", "logs in with *** and ***", "DB=***")), text[:3000]
+    assert "sesame" not in text and "hunter" not in text
