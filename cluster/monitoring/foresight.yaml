@@ -1,4 +1,4 @@
-# Prometheus rules that warn before a failure. Score them on your own data before a trigger acts on them: see ../predictions.md.
+# Prometheus rules that warn before a failure. Score them on your own data before a trigger acts on them: see ../docs/plans/predictions.md.
 # The first five need a trend and a level, because a trend alone also fires for a nightly job.
 groups:
   - name: foresight

@@ -13,7 +13,7 @@ PEERS = ",".join(f"{number}={ADDRESS[region]}:7001" for number, region in enumer
 DATA, UNIT = "/var/lib/postgresql/15/main", "postgresql@15-main"
 PASSWORD = "only-for-this-trial"
 KIT_VALUES = f"--param primary-host={ADDRESS['east']} --param standby-host={ADDRESS['west']} --param password=env:DB_PASSWORD"
-MANUAL = "/usr/share/doc/baton/cluster"
+MANUAL = "/usr/share/doc/baton/cluster/docs"
 
 
 class Administrator:
@@ -64,7 +64,7 @@ def run_agent_as_root(host: Host) -> None:
 
 def require_keeper(host: Host, unit: str, service: str) -> None:
     """Installs the lines of the manual that keep a server from starting without its keeper."""
-    lines = host.do(f"sed -n '/\\[Unit]/,/ExecStartPre/s/^ *//p' {MANUAL}/leases.md")
+    lines = host.do(f"sed -n '/\\[Unit]/,/ExecStartPre/s/^ *//p' {MANUAL}/concepts/leases.md")
     host.write(f"/etc/systemd/system/{unit}.service.d/keeper.conf", lines.replace("shop", service) + "\n")
     host.do("systemctl daemon-reload")
 

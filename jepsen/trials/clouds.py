@@ -37,7 +37,7 @@ group = Group("clouds", [], set_up)
 
 
 def example(page: str, beginning: str) -> str:
-    return str(re.findall(f"```yaml\n({beginning}.*?)```", (PROJECT / "cluster" / page).read_text(), re.DOTALL)[0])
+    return str(re.findall(f"```yaml\n({beginning}.*?)```", (PROJECT / "cluster/docs/applications" / page).read_text(), re.DOTALL)[0])
 
 
 def apply(spec: str, status: str = "web is serving") -> None:

@@ -38,7 +38,7 @@ def start_with_root_agents(admin: Administrator, hosts: list[Host]) -> None:
 
 @group.trial()
 def redis(hosts: list[Host]) -> None:
-    """Follows `cluster/redis.md` with Debian's package, whose unit restarts a server that has no append-only file."""
+    """Follows `cluster/docs/databases/redis.md` with Debian's package, whose unit restarts a server that has no append-only file."""
     east, west, north = hosts
     admin, orders = Administrator(north), set[str]()
 
@@ -77,7 +77,7 @@ def redis(hosts: list[Host]) -> None:
 
 @group.trial()
 def managed(hosts: list[Host]) -> None:
-    """Follows `cluster/managed.md`. The file names neither the programs nor the data directories."""
+    """Follows `cluster/docs/concepts/managed.md`. The file names neither the programs nor the data directories."""
     east, west, north = hosts
     admin, orders = Administrator(north), list[str]()
 

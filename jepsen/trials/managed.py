@@ -280,7 +280,7 @@ def converted(shop: Shop) -> None:
 
 @group.trial(f"{REWINDS}archive_mode=on\narchive_command='cp %p {ARCHIVE}/%f'")
 def point_in_time(shop: Shop) -> None:
-    """Follows `cluster/runbooks/point-in-time.md`."""
+    """Follows `cluster/docs/on-call/point-in-time.md`."""
     shop.manage()
     backup = Postgres("north", shop.west.port).copy(shop.east.login())
     backup.control("stop")
@@ -419,7 +419,7 @@ tutorials = Group("tutorial", ["curl"], lambda world: world)
 
 def follow_guide(page: str, folder: str) -> str:
     """Runs the commands of a page in one shell, and returns their output."""
-    blocks = re.findall(r"(?ms)^```sh\n(.*?)^```", (PROJECT / "cluster" / page).read_text())
+    blocks = re.findall(r"(?ms)^```sh\n(.*?)^```", (PROJECT / "cluster/docs" / page).read_text())
     script = "".join(blocks).replace(f"/tmp/{folder}", f"{ROOT}/{folder}")
     assert len(script.split("END")[1].strip("'\n").splitlines()) <= 15
     environment = os.environ | {"HOME": str(ROOT), "XDG_CONFIG_HOME": str(ROOT / "config")}
@@ -435,13 +435,13 @@ def follow_guide(page: str, folder: str) -> str:
 
 @tutorials.trial(suite=Suite.TEST)
 def own_service(world: World) -> None:
-    printed = follow_guide("own-service.md", "notes")
+    printed = follow_guide("databases/own-service.md", "notes")
     assert all(text in printed for text in ("notes-start-1", "\neast is closed\n", "\nfirst\nsecond\nthird\n")), printed
 
 
 @tutorials.trial(suite=Suite.TEST, needs=("/usr/lib/postgresql/15/bin/initdb",))
 def postgres(world: World) -> None:
-    printed = follow_guide("postgres.md", "shop")
+    printed = follow_guide("start/tutorial.md", "shop")
     expected = ("\nshop is serving\n", "\neast is closed\n", "\nshop is degraded\n", " first\n second\n(2 rows)", "writes of the canary are missing")
     assert all(text in printed for text in expected), printed
 

@@ -1,4 +1,4 @@
-"""Follows `cluster/own-failover.md` with real etcd and Patroni, beside a client of its own."""
+"""Follows `cluster/docs/plans/own-failover.md` with real etcd and Patroni, beside a client of its own."""
 
 import itertools
 import json
@@ -17,7 +17,7 @@ from lab.system import PROJECT, Json, edit, wait_for
 from lab.world import ADDRESS, REGIONS, ROOT, World, install, write_file
 from trials.trial import Group
 
-PAGE = (PROJECT / "cluster/own-failover.md").read_text()
+PAGE = (PROJECT / "cluster/docs/plans/own-failover.md").read_text()
 PLAN, ETCD, PATRONI = re.findall(r"(?ms)^```yaml\n(.*?)^```", PAGE)
 ETCD_LEADER, PATRONI_LEADER = re.findall(r"(?ms)^```text\n#!/bin/sh\n(.*?)^```", PAGE)
 PID_FILE = Path("/run/baton-drill.pid")

@@ -127,7 +127,7 @@ def subscriber(shop: Shop) -> None:
 
 @group.trial("", None, OLDEST_BIN, needs=(*NEWEST, f"{OLDEST_BIN}/initdb"))
 def major_upgrade(shop: Shop) -> None:
-    """Follows the steps of `cluster/routine.md` from PostgreSQL 15 to 18."""
+    """Follows the steps of `cluster/docs/operate/routine.md` from PostgreSQL 15 to 18."""
     shop.manage(bin=str(OLDEST_BIN))
     folder = make_folder(ROOT / "new")
     east, west = (Postgres(old.region, old.port, folder, NEWEST_BIN) for old in (shop.east, shop.west))

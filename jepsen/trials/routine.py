@@ -1,4 +1,4 @@
-"""Runs the commands of `cluster/routine.md` on three Debian hosts, while `pgbench` writes through a pooler on a fourth."""
+"""Runs the commands of `cluster/docs/operate/routine.md` on three Debian hosts, while `pgbench` writes through a pooler on a fourth."""
 
 import json
 import re
@@ -15,7 +15,7 @@ from trials import setup
 from trials.setup import await_serving, sql
 from trials.trial import Group
 
-GUIDE = PROJECT / "cluster/routine.md"
+GUIDE = PROJECT / "cluster/docs/operate/routine.md"
 NEW_PASSWORD = "another-for-this-trial"
 # The hosts reach no mirror. The package of their image runs the same scripts as a newer one.
 OFFLINE = {"confold postgresql-15": "confold --reinstall /var/cache/apt/archives/postgresql-15_*.deb"}

@@ -1,4 +1,4 @@
-"""Follows `cluster/clients.md` with PgBouncer and HAProxy."""
+"""Follows `cluster/docs/databases/clients.md` with PgBouncer and HAProxy."""
 
 import os
 import signal

@@ -1,4 +1,4 @@
-"""Follows `cluster/setup.md` and `cluster/hosts.md` on Debian hosts with systemd, while a client writes."""
+"""Follows `cluster/docs/start/setup.md` and `cluster/docs/operate/hosts.md` on Debian hosts with systemd, while a client writes."""
 
 import json
 import re

@@ -1,4 +1,4 @@
-"""Follows `cluster/stack.md` on Debian hosts with systemd, while a visitor finds the shop by its name."""
+"""Follows `cluster/docs/applications/stack.md` on Debian hosts with systemd, while a visitor finds the shop by its name."""
 
 import re
 import time
@@ -32,7 +32,7 @@ http.server.HTTPServer(("", 8080), Page).serve_forever()
 
 
 def blocks(language: str) -> list[str]:
-    return re.findall(f"```{language}\n(.*?)```", (PROJECT / "cluster/stack.md").read_text(), re.DOTALL)
+    return re.findall(f"```{language}\n(.*?)```", (PROJECT / "cluster/docs/applications/stack.md").read_text(), re.DOTALL)
 
 
 class Stack:

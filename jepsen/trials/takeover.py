@@ -1,4 +1,4 @@
-"""Follows `cluster/takeover.md` on hosts without systemd."""
+"""Follows `cluster/docs/start/takeover.md` on hosts without systemd."""
 
 import json
 import shlex

@@ -202,7 +202,7 @@ def drained_by_a_person(shop: Shop) -> None:
 def dns_weights(shop: Shop) -> None:
     records = [f"{side} 5 A {ADDRESS[side]}\n_api._tcp 5 SRV 0 100 8000 {side}" for side in SIDES]
     names = Knot(shop.world, "north", "\n".join(records), ["example.com"])
-    page = (Path(__file__).parents[2] / "cluster/traffic.md").read_text()
+    page = (Path(__file__).parents[2] / "cluster/docs/applications/traffic.md").read_text()
     shop.cluster.register("Service", re.findall(r"```yaml\n(.*?)```", page, re.DOTALL)[-1])
     shop.await_health("api", "serving")
 

@@ -21,7 +21,7 @@ from lab.world import ROOT, World, inside, write_file
 from trials.trial import Group, Suite
 
 group: Group[World] = Group("watch", [], lambda world: world)
-# The logins of `cluster/watch.md`.
+# The logins of `cluster/docs/start/watch.md`.
 POSTGRES_LOGIN = "CREATE ROLE watcher LOGIN IN ROLE pg_monitor"
 REDIS_LOGIN = "user watcher on >sesame +info +config|get +acl|list +command|info +pubsub|numsub +dbsize"
 MYSQL_LOGIN = "CREATE USER watcher IDENTIFIED BY 'sesame'; GRANT REPLICATION CLIENT ON *.* TO watcher; GRANT SELECT ON performance_schema.* TO watcher"

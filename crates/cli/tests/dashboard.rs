@@ -22,7 +22,7 @@ fn title(metric: &str) -> String {
 #[test]
 fn the_dashboard_shows_every_metric() {
     let project = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let docs = std::fs::read_to_string(project.join("cluster/monitoring.md")).expect("the page");
+    let docs = std::fs::read_to_string(project.join("cluster/docs/operate/monitoring.md")).expect("the page");
     let rows = docs.lines().filter_map(|line| line.strip_prefix("| `baton_")?.strip_suffix(" |"));
     let rows: Vec<_> = rows.filter_map(|row| row.split_once("` | ")).collect();
     assert!(rows.len() > 15, "the table of metrics is read: {rows:?}");

@@ -18,18 +18,18 @@ use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 use serde_json::Value;
 use tempfile::TempDir;
 
-const FIRST_PLAN: &str = "cluster/first-plan.md";
-const EXAMPLES: &str = "cluster/scenarios/README.md";
+const FIRST_PLAN: &str = "cluster/docs/plans/first-plan.md";
+const EXAMPLES: &str = "cluster/docs/plans/examples.md";
 
 /// Page, beginning of the block, and why it is not run.
 const NOT_RUN: [(&str, &str, &str); 8] = [
-    ("cluster/apply.md", "baton plan check", "needs a repository; command_line.rs runs it on the kits"),
+    ("cluster/docs/operate/apply.md", "baton plan check", "needs a repository; command_line.rs runs it on the kits"),
     ("README.md", "cargo run", "would run the demo and all tests within a test"),
-    ("cluster/drills.md", "baton drill", "has a limit for time; cluster/drills.rs runs it without one"),
-    ("cluster/drills.md", "baton plan", "needs a plan that these pages do not register"),
-    ("cluster/members.md", "baton agent remove", "the agent is live, and the next pages need it"),
-    ("cluster/outage.md", "baton service", "needs a managed database in each kind of trouble"),
-    ("cluster/rollout.md", "baton ready", "needs a managed database"),
+    ("cluster/docs/plans/drills.md", "baton drill", "has a limit for time; cluster/drills.rs runs it without one"),
+    ("cluster/docs/plans/drills.md", "baton plan", "needs a plan that these pages do not register"),
+    ("cluster/docs/operate/members.md", "baton agent remove", "the agent is live, and the next pages need it"),
+    ("cluster/docs/on-call/outage.md", "baton service", "needs a managed database in each kind of trouble"),
+    ("cluster/docs/start/take-charge.md", "baton ready", "needs a managed database"),
     (FIRST_PLAN, "cargo build", "cargo has built the binary already"),
 ];
 
@@ -49,11 +49,11 @@ fn plans_and_runs() {
     for page in [
         "README.md",
         FIRST_PLAN,
-        "cluster/plans/README.md",
-        "cluster/outage.md",
-        "cluster/outage-plans.md",
+        "cluster/docs/plans/README.md",
+        "cluster/docs/on-call/outage.md",
+        "cluster/docs/plans/outage-plans.md",
         EXAMPLES,
-        "cluster/apply.md",
+        "cluster/docs/operate/apply.md",
     ] {
         reader.follow(page);
     }
@@ -71,37 +71,37 @@ fn failing_over_postgres() {
     // Like /tmp, because root runs the databases as another user.
     fs::set_permissions(reader.path(""), Permissions::from_mode(0o1777)).expect("permissions");
     for heading in ["Start two databases and a cluster", "Apply the kit", "Lose east, and fail over"] {
-        reader.follow_section("cluster/postgres-kit.md", heading);
+        reader.follow_section("cluster/docs/plans/postgres-kit.md", heading);
     }
-    let mut blocks = blocks("cluster/postgres-kit.md");
+    let mut blocks = blocks("cluster/docs/plans/postgres-kit.md");
     blocks.retain(|block| block.section == "Rebuild east, and move back");
     let clean_up = blocks.split_off(blocks.len() - 1);
-    reader.run_blocks("cluster/postgres-kit.md", blocks);
+    reader.run_blocks("cluster/docs/plans/postgres-kit.md", blocks);
     let output = reader.read("terminal");
     assert!(output.contains(" second\n(2 rows)"), "{output}");
     assert!(output.contains("shop: nothing"), "{output}");
     assert!(!output.contains("is not live"), "{output}");
-    reader.run_blocks("cluster/postgres-kit.md", clean_up);
+    reader.run_blocks("cluster/docs/plans/postgres-kit.md", clean_up);
 }
 
 #[test]
 fn operating_a_cluster() {
     let mut reader = Reader::new();
-    reader.follow_section("cluster/by-hand.md", "Start a cluster");
-    reader.follow("cluster/members.md");
-    reader.follow("cluster/rollout.md");
-    reader.follow("cluster/plans/lost-regions.md");
-    reader.follow("cluster/drills.md");
+    reader.follow_section("cluster/docs/operate/by-hand.md", "Start a cluster");
+    reader.follow("cluster/docs/operate/members.md");
+    reader.follow("cluster/docs/start/take-charge.md");
+    reader.follow("cluster/docs/plans/lost-regions.md");
+    reader.follow("cluster/docs/plans/drills.md");
     for heading in ["Delete old runs", "Back up", "Restore"] {
-        reader.follow_section("cluster/backup.md", heading);
+        reader.follow_section("cluster/docs/operate/backup.md", heading);
     }
-    reader.follow_section("cluster/runbooks/no-quorum.md", "If the majority is gone for good");
+    reader.follow_section("cluster/docs/on-call/no-quorum.md", "If the majority is gone for good");
 }
 
 #[test]
 #[ignore = "has real servers, so `scripts/servers` runs it"]
 fn regions_leave_and_return_behind_haproxy() {
-    const PAGE: &str = "cluster/active-active.md";
+    const PAGE: &str = "cluster/docs/plans/active-active.md";
     const CONFIG: &str = "cluster/local/haproxy.cfg";
     let tools = ["/usr/sbin/haproxy", "/usr/bin/socat", "/usr/bin/curl"];
     if let Some(missing) = tools.iter().find(|tool| !Path::new(tool).exists()) {
@@ -133,7 +133,7 @@ fn regions_leave_and_return_behind_haproxy() {
 #[test]
 fn the_unit_lets_a_coordinator_write_to_the_documented_folder_of_its_certificates() {
     let read = |page: &str| fs::read_to_string(project().join(page)).expect("a file of the project");
-    let (page, unit) = (read("cluster/security.md"), read("cluster/systemd/baton-server.service"));
+    let (page, unit) = (read("cluster/docs/operate/security.md"), read("cluster/systemd/baton-server.service"));
     let folder = Path::new(word_after(&page, "--certs").expect("a folder"));
     let mut writable = unit.lines().filter_map(|line| line.strip_prefix("ReadWritePaths=-"));
     assert!(writable.any(|path| folder.starts_with(path)), "{}", folder.display());

@@ -1,4 +1,4 @@
-# If this drill goes wrong: cluster/runbooks/drills.md#the-database-is-cut-off
+# If this drill goes wrong: cluster/docs/on-call/drills.md#the-database-is-cut-off
 apiVersion: baton/v1
 kind: Drill
 metadata: {name: cut-database, owner: shop-sre}

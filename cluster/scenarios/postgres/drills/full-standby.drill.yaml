@@ -1,4 +1,4 @@
-# If this drill goes wrong: cluster/runbooks/drills.md#the-standbys-disk-is-full
+# If this drill goes wrong: cluster/docs/on-call/drills.md#the-standbys-disk-is-full
 apiVersion: baton/v1
 kind: Drill
 metadata: {name: full-standby, owner: shop-sre}

@@ -1,4 +1,4 @@
-# If this drill goes wrong: cluster/runbooks/drills.md#the-network-is-slow
+# If this drill goes wrong: cluster/docs/on-call/drills.md#the-network-is-slow
 apiVersion: baton/v1
 kind: Drill
 metadata: {name: slow-network, owner: shop-sre}

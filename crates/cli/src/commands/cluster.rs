@@ -284,7 +284,7 @@ pub(crate) async fn run(command: Command) -> Result<Exit, Failure> {
 pub(super) fn status_failure(error: baton_client::Error) -> Failure {
     match error {
         baton_client::Error::NoQuorum(_) => Failure::from(error)
-            .hint("check --servers, and that the coordinators run; cluster/runbooks/no-quorum.md has the next steps"),
+            .hint("check --servers, and that the coordinators run; cluster/docs/on-call/no-quorum.md has the next steps"),
         error => error.into(),
     }
 }

@@ -65,7 +65,7 @@ fn metrics_follow_the_cluster_and_have_the_names_in_docs_and_alerts() {
     });
     let told = [metrics(&server), metrics(&agent)].concat();
     let told = metric_names(&told);
-    for name in ["monitoring.md", "monitoring/alerts.yaml"] {
+    for name in ["docs/operate/monitoring.md", "monitoring/alerts.yaml"] {
         let text = file(name);
         let unknown: Vec<_> = metric_names(&text).difference(&told).copied().collect();
         assert_eq!(unknown, Vec::<&str>::new(), "{name}");
