@@ -86,7 +86,7 @@ def check_faults(seeds: range, faults: list[str], targets: list[str], is_synchro
             print(fact)
             known_losses.update(one.row for one in lost)
         moves += pair.client.writes[-1].side != old
-    return f"{len(seeds)} faults, {moves} failovers, no late write, {len(known_losses)} lost writes within the announced loss"
+    return f"{len(seeds)} faults, {moves} failovers, no late write, {len(known_losses)} lost writes within the maximum loss"
 
 
 def check_harmless(seed: int, minutes: float, is_synchronous: bool, world: World) -> str:

@@ -226,7 +226,7 @@ def receipts(shop: Shop) -> None:
         sender = old.process("walsender")
         send([sender], signal.SIGSTOP)
         kept = read_counts(old)
-        wait_for("writes that the copy lacks", lambda: all(count > kept[region] + number % 3 for region, count in read_counts(old).items() if region != old.region))
+        wait_for("writes that the replica lacks", lambda: all(count > kept[region] + number % 3 for region, count in read_counts(old).items() if region != old.region))
         began = time.monotonic()
         shop.world.power_off(old.region)
         kept = read_counts(new)

@@ -52,7 +52,7 @@ def blocked_promotion(shop: Shop, *words: str) -> Iterator[None]:
 
 
 def override_loss(shop: Shop) -> None:
-    assert shop.west.is_standby(), "nothing is promoted beyond the objective"
+    assert shop.west.is_standby(), "nothing is promoted beyond the RPO"
     shop.cluster.retry("run", "override", RUN, "database/accept-loss", "--reason", "seconds are less than an hour")
 
 

@@ -180,7 +180,7 @@ def manual(hosts: list[Host]) -> None:
         baton("cluster transfer-leader --to 2")
     west.world.power_off("west")
     wait_for("the failover without a person", lambda: baton("run wait shop-move-4"))
-    order("after the lease has run out")
+    order("after the lease has expired")
     # Unlike a real host, a container boots with another identity, so its agent could not take over a step of the old one.
     wait_for("the old agent is silent", lambda: any(agent["status"] != "live" for agent in admin.ask("cluster status")["agents"]))
     west.boot()

@@ -190,7 +190,7 @@ def woken_up_and_written_to(shop: Shop) -> None:
     wake_up_behind_the_fence(shop)
     shop.east.run("psql", "-h", "@postgres", "-U", "postgres", "-c", "ALTER TABLE writes ADD note text")
     shop.world.heal("east")
-    shop.await_page("nobody has announced their loss")
+    shop.await_page("no failover has accounted for their loss")
     shop.cluster.baton("service", "discard", "shop", "east", "--reason", "a local job")
 
 
@@ -199,7 +199,7 @@ def promoted_by_hand(shop: Shop) -> None:
     shop.manage()
     with shop.client.turn:
         shop.west.control("promote")
-        shop.await_page("nobody has announced their loss")
+        shop.await_page("no failover has accounted for their loss")
     assert shop.show()["needs_person"]
     shop.cluster.baton("service", "discard", "shop", "west", "--reason", "a mistake")
     shop.await_whole()
@@ -436,13 +436,13 @@ def follow_guide(page: str, folder: str) -> str:
 @tutorials.trial(suite=Suite.TEST)
 def own_service(world: World) -> None:
     printed = follow_guide("databases/own-service.md", "notes")
-    assert all(text in printed for text in ("notes-start-1", "\neast is closed\n", "\nfirst\nsecond\nthird\n")), printed
+    assert all(text in printed for text in ("notes-start-1", "\neast is fenced\n", "\nfirst\nsecond\nthird\n")), printed
 
 
 @tutorials.trial(suite=Suite.TEST, needs=("/usr/lib/postgresql/15/bin/initdb",))
 def postgres(world: World) -> None:
     printed = follow_guide("start/tutorial.md", "shop")
-    expected = ("\nshop is serving\n", "\neast is closed\n", "\nshop is degraded\n", " first\n second\n(2 rows)", "writes of the canary are missing")
+    expected = ("\nshop is serving\n", "\neast is fenced\n", "\nshop is degraded\n", " first\n second\n(2 rows)", "writes of the canary are missing")
     assert all(text in printed for text in expected), printed
 
 

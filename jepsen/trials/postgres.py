@@ -105,7 +105,7 @@ def subscriber(shop: Shop) -> None:
 
     def await_slot() -> None:
         lasting = "SELECT 1 FROM pg_replication_slots WHERE synced AND NOT temporary"
-        wait_for("the slot on the standby", lambda: shop.primary.sql("SELECT pg_log_standby_snapshot()") and shop.standby.sql(lasting), interval_s=1)
+        wait_for("the slot on the replica", lambda: shop.primary.sql("SELECT pg_log_standby_snapshot()") and shop.standby.sql(lasting), interval_s=1)
 
     shop.manage(bin=str(NEWEST_BIN))
     shop.east.sql("CREATE PUBLICATION feed FOR TABLE writes")

@@ -231,7 +231,7 @@ def late_writes_need_a_person(store: Store[Redis]) -> None:
 
 def discard(store: Store[Redis], region: str) -> None:
     """Baton asks, and then keeps the data in a file that it never deletes."""
-    store.await_page("nobody has announced")
+    store.await_page("no failover has accounted")
     store.cluster.baton("service", "discard", "shop", region, "--reason", "the saved file will do")
     store.await_whole()
     assert [b"precious" in file.read_bytes() and "announced" not in file.name for file in store.standby.data.glob("baton.discarded-*")] == [True]

@@ -155,7 +155,7 @@ def shared_pooler_on_the_socket(shop: Shop) -> None:
     for region in ("west", "east"):
         shop.cluster.baton("service", "move", "shop", "--to", region, "--wait")
         wait_for(f"writes in {region}", lambda: shop.client.side() == region)
-        wait_for("a lease that can run out", lambda: shop.show()["lease"]["lasts_ms"] and not shop.show()["work"])
+        wait_for("a lease that can expire", lambda: shop.show()["lease"]["lasts_ms"] and not shop.show()["work"])
     cut_off_east(shop)
     shop.await_page("around its keeper")
     assert shop.west.is_standby()

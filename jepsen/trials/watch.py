@@ -81,7 +81,7 @@ def play(cluster: Cluster, pair: Pair[Any], fault: Callable[[], object], repair:
     assert episode["side"] == old and (episode["replaced_by"] or old) == pair.client.writes[-1].side, episode
     repair()
     wait_for("a replica", pair.is_joined)
-    wait_for("a lease that can run out", lambda: cluster.json("service", "show", "shop")["lease"]["lasts_ms"])
+    wait_for("a lease that can expire", lambda: cluster.json("service", "show", "shop")["lease"]["lasts_ms"])
     return episode
 
 

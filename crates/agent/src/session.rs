@@ -295,7 +295,7 @@ impl Session<'_> {
     fn check_clock(&mut self) -> Result<(), SessionEnd> {
         let now_ns = self.identity.platform.boottime_ns();
         if self.renewals.silent_ns(now_ns) >= self.pace.silence_timeout_ns() {
-            return Err(SessionEnd::Lost("the leader has gone silent".into()));
+            return Err(SessionEnd::Lost("the leader has become unreachable".into()));
         }
         if now_ns < self.pace.next_ns() {
             return Ok(());

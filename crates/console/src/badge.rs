@@ -4,7 +4,7 @@ use baton_client::view::{
     Agent, AgentStatus, Health, ObjectiveStatus, Region, RegionStatus, RunStatus, RunSummary, RunView,
     Service, StepStatus, StepView, Verdict,
 };
-use baton_report::services::Duty;
+use baton_report::services::{Duty, usual_word};
 use maud::{Markup, Render, html};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -122,5 +122,5 @@ pub(crate) fn region_badge(region: &Region) -> Badge {
 }
 
 fn liveness_badge(is_live: bool, word: &str) -> Badge {
-    if is_live { Badge::new("done", "done", word) } else { Badge::new("bad", "failed", word) }
+    if is_live { Badge::new("done", "done", word) } else { Badge::new("bad", "failed", usual_word(word)) }
 }

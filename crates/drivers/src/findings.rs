@@ -134,7 +134,7 @@ pub(crate) fn of_listeners(values: &Values, listeners: &[Listener<'_>]) -> Vec<F
     };
     let describe = |Listener { setting, port, .. }: &Listener<'_>| {
         let text = format!(
-            "its {setting} {port} would take writes after a failover, because its keeper does not close it yet; if that lasts, upgrade the keeper, or turn that port off"
+            "its {setting} {port} would take writes after a failover, because its keeper does not fence it yet; if that lasts, upgrade the keeper, or turn that port off"
         );
         Finding::new(FindingKind::Risk, finding::PORTS, &text).about(vec![(*port).to_owned()])
     };

@@ -222,7 +222,7 @@ fn judge(values: &Values, Program { name, ports, reach }: &Program) -> Option<Fi
         (Reach::OnlyThisServer, Some(port), _) => (
             PORTS,
             format!(
-                "{name} leads clients from the port {port} to the Unix socket, and its keeper does not close that port yet; if that lasts, upgrade the keeper"
+                "{name} leads clients from the port {port} to the Unix socket, and its keeper does not fence that port yet; if that lasts, upgrade the keeper"
             ),
             open,
         ),
@@ -257,7 +257,7 @@ fn judge(values: &Values, Program { name, ports, reach }: &Program) -> Option<Fi
         (Reach::Socket | Reach::Elsewhere, _, Some(port)) => (
             "shared-pooler",
             format!(
-                "{name} on the port {port} serves other servers too, and the keeper closes that port with this side; let it reach this server by TCP, and restart the keeper once with `--forget {service}={port}`"
+                "{name} on the port {port} serves other servers too, and the keeper fences that port with this side; let it reach this server by TCP, and restart the keeper once with `--forget {service}={port}`"
             ),
             retained,
         ),

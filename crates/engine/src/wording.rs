@@ -1,4 +1,4 @@
-//! Stored sentences that were reworded in cluster version 4, and that are not the [`Reason`](crate::run::Reason) of a step.
+//! Stored sentences and words that a cluster version has reworded, and that are not the [`Reason`](crate::run::Reason) of a step.
 
 use baton_plan::since::Rules;
 
@@ -34,5 +34,30 @@ impl Phrase {
             Phrase::NoResult => ("but its result is unknown", "which ended without an answer"),
         };
         if rules.types_causes() { new } else { old }
+    }
+}
+
+/// A word that cluster version 8 takes from the field.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Term {
+    Rpo,
+    Replica,
+    Fenced,
+    Expired,
+    Unreachable,
+    BecameUnreachable,
+}
+
+impl Term {
+    pub(crate) fn text(self, rules: Rules) -> &'static str {
+        let (new, old) = match self {
+            Term::Rpo => ("RPO", "objective"),
+            Term::Replica => ("replica", "copy"),
+            Term::Fenced => ("fenced", "closed"),
+            Term::Expired => ("expired", "run out"),
+            Term::Unreachable => ("unreachable", "silent"),
+            Term::BecameUnreachable => ("became unreachable", "fell silent"),
+        };
+        if rules.uses_usual_terms() { new } else { old }
     }
 }

@@ -40,7 +40,7 @@ impl Handwritten<'_> {
         sides.sort_by_key(|side| !self.wanted().contains(&&*side.region));
         let describe = |side: RegionStatus| match side.reason {
             _ if side.is_silent && self.wanted().contains(&&*side.region) => {
-                Some(format!("{} is silent", side.region))
+                Some(format!("{} is unreachable", side.region))
             }
             reason => Some(format!("in {}, {}", side.region, reason?)),
         };

@@ -138,7 +138,7 @@ fn of_pause(facts: &Facts<'_>, Pause { operator, reason, .. }: &Pause) -> Vec<Co
     }
     if facts.commits() == Some(Commits::Blocked) {
         let text = format!(
-            "the commits of {name} wait for a copy that is gone, and the pause keeps Baton from ending that"
+            "the commits of {name} wait for a replica that is gone, and the pause keeps Baton from ending that"
         );
         all.push(concern(true, text, Next::Resume(name)));
     }
@@ -180,7 +180,7 @@ fn of_deletion(facts: &Facts<'_>) -> Option<Concern> {
         ));
     }
     let Some(&(region, failure)) = service.due_releases().first() else {
-        return Some(concern(true, format!("the {change} of {name} waits for a closed side"), again));
+        return Some(concern(true, format!("the {change} of {name} waits for a fenced side"), again));
     };
     let text = format!(
         "{name} is {} as soon as Baton has removed its settings from the server in {region}",
@@ -274,12 +274,12 @@ fn own_commits(facts: &Facts<'_>, region: &str) -> Option<Concern> {
         return None;
     }
     let text = format!(
-        "{name} in {region} may have commits that {primary} lacks, and nobody has announced their loss"
+        "{name} in {region} may have commits that {primary} lacks, and no failover has accounted for their loss"
     );
     Some(if facts.may_discard(region) {
         concern(
             true,
-            format!("{text}. It stays closed until they are discarded"),
+            format!("{text}. It stays fenced until they are discarded"),
             Next::Discard(name, region),
         )
     } else {

@@ -54,9 +54,9 @@ pub(crate) fn describe(record: &ManagedState, Task { job, side, .. }: &Task) -> 
         }
         Job::Stop => format!("stops {side}"),
         Job::Move => format!("makes {side} the primary"),
-        Job::Follow => format!("makes {side} a copy"),
+        Job::Follow => format!("makes {side} a replica"),
         Job::Route => format!("points clients at {side}"),
-        Job::Synchronize => "changes the copies for which commits wait".to_owned(),
+        Job::Synchronize => "changes the replicas for which commits wait".to_owned(),
         Job::Drain => format!("takes {side} out of the traffic"),
         Job::Admit => format!("gives traffic to {side}"),
         _ => format!("changes {side}"),

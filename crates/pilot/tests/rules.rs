@@ -55,7 +55,7 @@ fn the_canary_refutes_a_false_claim_of_synchronous_commit() {
     for mut world in
         play(since::CHECKED_CLAIMS, Setting::WithCanary, &[(ForeignReceiver, 4000), (Repair(1), 20_000)])
     {
-        assert!(world.decisions[0].problems[0].what.contains("a write that no copy had"));
+        assert!(world.decisions[0].problems[0].what.contains("a write that no replica had"));
         world.strike(Repair(0));
         world.wait(5000);
         assert_eq!(world.whole(), Some(0));

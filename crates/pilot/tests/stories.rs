@@ -685,6 +685,6 @@ fn short_cuts_blame_neither_the_server_nor_a_canceled_run() {
             }
         }
         assert!(!said.contains("finds no server") && !said.contains("has failed"), "{said}");
-        assert!(cut_ms < 5500 || said.contains("the lease of east has run out"), "{cut_ms}: {said}");
+        assert!(cut_ms < 5500 || said.contains("the lease of east has expired"), "{cut_ms}: {said}");
     }
 }

@@ -12,16 +12,16 @@ params:
   database: {type: string, pattern: '.+', default: postgres, description: "The database in which the canary keeps its table `baton_canary`."}
   owner: {type: string, pattern: '[\w.-]+', default: postgres, description: "The user who owns the server, for agents that run as root."}
   scratch: {type: string, pattern: "/.*", default: /var/tmp, description: "Where a drill puts its copy of the database, such as /var/tmp."}
-  synchronous: {type: boolean, default: false, description: "Whether commits wait for any one standby that streams."}
-  commit-alone: {type: boolean, default: true, description: "Whether a synchronous primary commits when no standby is left."}
-  keep-log: {type: string, pattern: '[0-9]{1,6}(MB|GB|TB)', default: 1GB, description: "How much log a server keeps for a side that is away, such as 500MB or 20GB."}
-  lose-slots: {type: boolean, default: false, description: "Whether a planned move may lose logical replication slots."}
-  delete: {type: string, enum: [afterwards, first], default: afterwards, description: "When a new copy replaces the old content: `afterwards`, or `first`, which needs no room for both."}
-  copy-rate: {type: string, pattern: '(([1-9][0-9]{0,2}|1000)MB)?', default: "", description: "The most that a new copy reads from the primary in a second, from 1MB to 1000MB."}
-  pgbackrest: {type: string, pattern: '(\w[\w.-]*)?', default: "", description: "The stanza of pgBackRest from whose newest backup a new copy comes, such as main."}
+  synchronous: {type: boolean, default: false, description: "Whether commits wait for any one replica that streams."}
+  commit-alone: {type: boolean, default: true, description: "Whether a synchronous primary commits when no replica is left."}
+  keep-log: {type: string, pattern: '[0-9]{1,6}(MB|GB|TB)', default: 1GB, description: "How much WAL a server keeps for a side that is away, such as 500MB or 20GB."}
+  lose-slots: {type: boolean, default: false, description: "Whether a switchover may lose logical replication slots."}
+  delete: {type: string, enum: [afterwards, first], default: afterwards, description: "When a base backup replaces the old content: `afterwards`, or `first`, which needs no room for both."}
+  copy-rate: {type: string, pattern: '(([1-9][0-9]{0,2}|1000)MB)?', default: "", description: "The most that a base backup reads from the primary in a second, from 1MB to 1000MB."}
+  pgbackrest: {type: string, pattern: '(\w[\w.-]*)?', default: "", description: "The stanza of pgBackRest from whose newest backup a replica is rebuilt, such as main."}
   pgbackrest-config: {type: string, pattern: "(/.+)?", default: "", description: "The settings of pgBackRest, if they are not in their usual place, such as /srv/pgbackrest.conf."}
   accept: {type: list, pattern: '[\w-]+(:\S+)?', default: "", description: "The findings of `examine` that you accept, each NAME or NAME:OBJECT, such as unlogged-tables."}
-  standbys: {type: list, pattern: '[\w.:-]+:[0-9]{1,5}', default: "", description: "Further standbys that follow the primary, each HOST:PORT, such as db.north.example.com:5432."}
+  standbys: {type: list, pattern: '[\w.:-]+:[0-9]{1,5}', default: "", description: "Further replicas that follow the primary, each HOST:PORT, such as db.north.example.com:5432."}
 onlyWith: {route: standbys}
 canary:
   postgres:

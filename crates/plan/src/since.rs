@@ -404,4 +404,6 @@ changes! {
     ENTRY_POINTS = 8 => records_entry_points;
     /// A service can have `failover: watch`.
     WATCHING = 8 => watches_services;
+    /// Stored sentences about a service say replica, fenced, unreachable and RPO.
+    USUAL_TERMS = 8 => uses_usual_terms;
 }

@@ -26,11 +26,9 @@ pub fn format_receipt(outage: &Outage) -> String {
         );
     }
     parts.extend(writes.map(|(missing, all)| format!("{missing} of {all} writes of the canary are missing")));
-    parts.extend(
-        (outage.rescued_bytes > 0).then(|| {
-            format!("{} of log were rescued from the old primary", format_size(outage.rescued_bytes))
-        }),
-    );
+    parts.extend((outage.rescued_bytes > 0).then(|| {
+        format!("{} of WAL or binlog were rescued from the old primary", format_size(outage.rescued_bytes))
+    }));
     parts.extend(
         outage.has_promoted.then(|| format_announcement(outage.announced_loss_ms, outage.ended_at.is_none())),
     );
@@ -44,9 +42,9 @@ pub fn format_receipt(outage: &Outage) -> String {
 fn format_announcement(loss_ms: Option<u64>, is_open: bool) -> String {
     match loss_ms {
         Some(0) if is_open => "a further move may still lose writes".to_owned(),
-        Some(0) => "Baton announced that nothing is lost".to_owned(),
-        Some(ms) => format!("at most {} were announced", describe(ms)),
-        None => "an unknown loss was announced".to_owned(),
+        Some(0) => "the maximum loss was zero".to_owned(),
+        Some(ms) => format!("the maximum loss was {}", describe(ms)),
+        None => "the maximum loss was unknown".to_owned(),
     }
 }
 
@@ -66,7 +64,7 @@ mod tests {
 
     #[test]
     fn only_an_outage_that_has_ended_has_lost_nothing() {
-        let is_lossless = |is_open| format_announcement(Some(0), is_open).contains("nothing is lost");
+        let is_lossless = |is_open| format_announcement(Some(0), is_open).contains("was zero");
         assert_eq!([true, false].map(is_lossless), [false, true]);
     }
 }

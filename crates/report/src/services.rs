@@ -94,13 +94,22 @@ pub enum Duty {
     Fails,
 }
 
+/// The word for a status or a role of the protocol, which keeps its released values.
+pub fn usual_word(value: &str) -> &str {
+    match value {
+        "silent" => "unreachable",
+        "standby" => "replica",
+        other => other,
+    }
+}
+
 /// The duty of the side in a region, and a word for its state. `None` if the service has no side there.
 pub fn describe_side(service: &Service, region: &str) -> Option<(Duty, String)> {
     let state = ServiceState::from_name(service.regions.get(region)?);
     let is_silent = service.silent.iter().any(|silent| silent == region);
     let Some(side) = service.sides.iter().find(|side| side.region == region) else {
         let (duty, word) = match state {
-            _ if is_silent => (Duty::Fails, "silent"),
+            _ if is_silent => (Duty::Fails, "unreachable"),
             ServiceState::Inactive => (Duty::StandsBy, "inactive"),
             _ if service.health() == Health::Down => (Duty::Fails, "down"),
             ServiceState::Active if !may_be_down(service) => (Duty::Serves, "active"),
@@ -108,7 +117,7 @@ pub fn describe_side(service: &Service, region: &str) -> Option<(Duty, String)> 
         };
         return Some((duty, word.to_owned()));
     };
-    let role = if is_silent && side.role == "unknown" { "silent" } else { &side.role };
+    let role = if is_silent && side.role == "unknown" { "unreachable" } else { &side.role };
     let is_barred = service.health() == Health::Down
         && !service.entry_points.is_empty()
         && service.entry_points.iter().all(|one| one.leads_to.as_ref() != Some(&side.region))
@@ -119,7 +128,7 @@ pub fn describe_side(service: &Service, region: &str) -> Option<(Duty, String)> 
         Some(_) if side.sick => (Duty::Fails, "sick".to_owned()),
         Some(100) => (Duty::Serves, "active".to_owned()),
         Some(share) => (Duty::Serves, format!("{share} % of its share")),
-        None if side.primary && role == "standby" => (Duty::Fails, "runs as a standby".to_owned()),
+        None if side.primary && role == "standby" => (Duty::Fails, "runs as a replica".to_owned()),
         None if side.primary && role == "primary" && is_barred => {
             (Duty::StandsBy, "primary, no clients".to_owned())
         }
@@ -130,8 +139,8 @@ pub fn describe_side(service: &Service, region: &str) -> Option<(Duty, String)> 
             (Duty::Fails, format!("primary, {role}"))
         }
         None if side.primary => (Duty::Serves, "primary".to_owned()),
-        None if side.follows => (Duty::StandsBy, "copy".to_owned()),
-        None if role == "standby" && may_be_down(service) => (Duty::StandsBy, "copy".to_owned()),
+        None if side.follows => (Duty::StandsBy, "replica".to_owned()),
+        None if role == "standby" && may_be_down(service) => (Duty::StandsBy, "replica".to_owned()),
         None if role == "stopped" && side.open.is_none() => (Duty::StandsBy, "spare".to_owned()),
         None if role == "primary" && side.open.is_none() => (Duty::StandsBy, "spare, running".to_owned()),
         None if role == "standby" => (Duty::Fails, "not following".to_owned()),

@@ -93,7 +93,7 @@ pub fn would(episode: &Episode) -> String {
             (_, Some(next), _) => format!("promoted {next}, {loss}"),
             (.., Some(question)) => format!("asked a person: {question}"),
             ("start", ..) => format!("started {side}"),
-            ("close", ..) => format!("closed {side}"),
+            ("close", ..) => format!("fenced {side}"),
             ("follow", ..) => format!("made {side} follow the primary"),
             ("commit_alone", ..) => "let commits go on without a replica".to_owned(),
             (other, ..) => other.to_owned(),

@@ -149,7 +149,7 @@ impl Files {
     /// The region and the permit of an enrolled keeper.
     fn require_permit(&self, service: &str) -> anyhow::Result<(String, Permit)> {
         self.read()?.and_then(|journal| Some((journal.region, journal.permit?))).with_context(|| {
-            format!("no keeper of {service} is enrolled: {} has no permit; `baton service show {service}` says why", self.journal.display())
+            format!("no keeper of {service} is enrolled: {} has no lease; `baton service show {service}` says why", self.journal.display())
         })
     }
 }
@@ -271,7 +271,7 @@ pub fn check(data_dir: &Path, service: &str) -> anyhow::Result<()> {
         .map_err(explain_kernel_error)?;
     ensure!(
         gate != Gate::Absent || permit.grant == Grant::Released,
-        "nothing protects the ports of {service}, so it could become a second writer; start the keeper first"
+        "nothing protects the ports of {service}, so it could become a second primary; start the keeper first"
     );
     Ok(())
 }

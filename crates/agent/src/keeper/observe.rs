@@ -33,7 +33,7 @@ impl Observed for Shared {
             ),
             gauges(
                 "keeper_lease_seconds",
-                "The time until the ports close; absent if they have no timer",
+                "The time until the side is fenced; absent if they have no timer",
                 |side| Some(side.left_ms()? as f64 / 1000.0),
             ),
         ];
@@ -48,7 +48,7 @@ impl Observed for Shared {
         vec![Check::new(
             "sources",
             alone.map(|(service, _)| {
-                format!("neither the leader nor the other keepers have sent a permit of {service} lately")
+                format!("neither the leader nor the other keepers have sent a lease of {service} lately")
             }),
         )]
     }

@@ -83,7 +83,7 @@ fn bound<'a>(permit: &'a Permit, id: &KeeperId) -> Option<&'a KeeperId> {
 
 /// The journal of another keeper. It keeps the permit, so that its side is closed after a boot.
 pub(super) fn renounced(service: &str, journal: &Journal, why: &str) -> anyhow::Result<Journal> {
-    tracing::error!(service, "takes a new journal and keeps its side closed, because {why}");
+    tracing::error!(service, "takes a new journal and keeps its side fenced, because {why}");
     Ok(Journal { id: random_id()?, ..journal.clone() })
 }
 

@@ -240,12 +240,12 @@ impl Side {
         match self.left_ms() {
             Some(ms) => tracing::warn!(
                 service,
-                "no leader has made the lease untimed, so the ports {ports:?} close in {}; start this keeper again",
+                "no leader has kept the lease from expiring, so the ports {ports:?} are fenced in {}; start this keeper again",
                 describe(ms)
             ),
             None => tracing::warn!(
                 service,
-                "the primary in {} depends on this keeper while no leader answers, so its ports may close; start this keeper again",
+                "the primary in {} depends on this keeper while no leader answers, so its ports may be fenced; start this keeper again",
                 permit.keepers[permit.holder].region
             ),
         }
@@ -290,7 +290,7 @@ impl Side {
             tracing::warn!(
                 service = self.service,
                 operator = opening.operator,
-                "opens the ports without a permit"
+                "opens the ports without a lease"
             );
             self.set((Gate::Open, None))?;
             self.journal.opening = Some(opening);

@@ -66,7 +66,7 @@ pub(crate) async fn run(
     }
     found.retain(|database| database.obstacle().is_none());
     if found.is_empty() {
-        return Err(Failure::new(Exit::NotFound, "the hosts run no further database with a copy")
+        return Err(Failure::new(Exit::NotFound, "the hosts run no further database with a replica")
             .hint("start its servers, or write the file as in the manual's managed.md"));
     } else if let Some(name) =
         name.as_ref().filter(|name| hosts.iter().any(|host| host.services.contains_key(*name)))

@@ -32,7 +32,7 @@ pub(crate) enum Command {
     Invite(InviteArgs),
     /// Take a dead host out of the cluster, and revoke its certificates
     ///
-    /// Its sides stay closed if it ever boots again. On a host that runs, use `baton leave`.
+    /// Its sides stay fenced if it ever boots again. On a host that runs, use `baton leave`.
     Retire {
         /// Its name in `baton host list`
         name: String,

@@ -46,9 +46,9 @@ enum Command {
         #[arg(long, value_name = "DIR", default_value = DATA_DIR)]
         data_dir: PathBuf,
     },
-    /// Open a service on this host without a permit, until the leader or the other keeper answers
+    /// Open a service on this host without a lease, until the leader or the other keeper answers
     ///
-    /// If the other side serves too, there are two writers. The audit gets an entry once the leader hears this keeper.
+    /// If the other side serves too, there are two primaries. The audit gets an entry once the leader hears this keeper.
     Open {
         #[command(flatten)]
         service: ServiceArgs,
@@ -122,7 +122,7 @@ pub(crate) async fn run(arguments: KeeperArgs) -> Result<Exit, Failure> {
                 .await
                 .map_err(refused)?;
             let warning = format!(
-                "warning: {service} is open here until the leader or the other keeper answers; the lease does not guarantee one writer meanwhile"
+                "warning: {service} is open here until the leader or the other keeper answers; the lease does not guarantee a single primary meanwhile"
             );
             stderr::notice(&warning, Format::default());
         }

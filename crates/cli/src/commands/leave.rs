@@ -61,7 +61,7 @@ pub(crate) async fn run(
             .iter()
             .map(|unit| format!("{unit} is stopped and masked, because it could become a second primary")),
     );
-    changes.extend(sides.iter().filter(|side| side.is_copy).map(|side| format!("the copy of {} goes on running with Baton's settings, and follows no further move. A Redis follows nobody after its next start", side.service)));
+    changes.extend(sides.iter().filter(|side| side.is_copy).map(|side| format!("the replica of {} goes on running with Baton's settings, and follows no further move. A Redis follows nobody after its next start", side.service)));
     changes.push(
         if layout.has_units() {
             "Baton's units are stopped and disabled"

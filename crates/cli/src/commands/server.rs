@@ -74,11 +74,11 @@ pub(crate) struct ServerArgs {
 /// Values of `--distance`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Distance {
-    /// Round trips of up to 25 ms; a silent leader is given up after 425 ms
+    /// Round trips of up to 25 ms; an unreachable leader is given up after 425 ms
     Lan,
-    /// One continent, round trips of up to 100 ms; a silent leader is given up after 825 ms
+    /// One continent, round trips of up to 100 ms; an unreachable leader is given up after 825 ms
     Regional,
-    /// Worldwide, round trips of up to 250 ms; a silent leader is given up after 1.8 s
+    /// Worldwide, round trips of up to 250 ms; an unreachable leader is given up after 1.8 s
     Wan,
 }
 

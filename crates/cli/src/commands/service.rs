@@ -39,12 +39,12 @@ pub(crate) enum Command {
     Move(moves::MoveArgs),
     /// Restart the sides of a managed service in turn, and wait for the end
     ///
-    /// The copies come first, then a planned move, and then the old primary. The restart goes on if this command ends.
+    /// The replicas come first, then a switchover, and then the old primary. The restart goes on if this command ends.
     /// Repeat the command to follow it again, or to continue after it has stopped.
     Restart(restart::RestartArgs),
     /// Let Baton start nothing for a managed service, so that you can maintain it
     ///
-    /// The command returns once the lease no longer runs out. Servers and keepers may then be stopped.
+    /// The command returns once the lease no longer expires. Servers and keepers may then be stopped.
     Pause(PauseArgs),
     /// End the pause of a managed service
     Resume(PauseArgs),
@@ -53,7 +53,7 @@ pub(crate) enum Command {
     /// Record that a service is active or inactive in a region, after a change by hand
     ///
     /// This starts and stops nothing. Baton relies on the record, so set `inactive` only if the service cannot start
-    /// there by itself. With a lease, `active` moves the permit there, and `inactive` ends it.
+    /// there by itself. With a lease, `active` moves the lease there, and `inactive` ends it.
     ///
     /// For a managed service, `inactive` says that a host is off, and `active` names a primary that Baton cannot find.
     Set(SetArgs),
@@ -203,7 +203,7 @@ async fn set(SetArgs { name, region, state, reason, change }: SetArgs) -> Result
     let details = details.map_err(|error| Failure::from(error).hint("the change was recorded"))?;
     let keeper = details.service.lease.as_ref().and_then(|lease| lease.keepers.get(&region));
     let of_lease = keeper.filter(|keeper| *keeper == "missing" && state == State::Inactive).map(|_| {
-        format!("warning: no keeper confirms that {region} is closed; where your word replaces it, the lease does not guarantee one writer")
+        format!("warning: no keeper confirms that {region} is fenced; where your word replaces it, the lease does not guarantee a single primary")
     });
     let problem = details.service.problems.first().filter(|_| details.service.sides.is_empty());
     let of_record = problem.map(|problem| format!("warning: the change is recorded, and {}", problem.what));

@@ -21,10 +21,10 @@ pub(crate) enum Command {
     Show(ShowArgs),
     /// Show when a trigger would have fired in the past, and score it against outages
     ///
-    /// Nothing is started. The cluster keeps the newest 2000 signals, and one for each region that became silent.
+    /// Nothing is started. The cluster keeps the newest 2000 signals, and one for each region that became unreachable.
     ///
     /// A trigger for an alert also gets a score: the outages that it would have warned of, and its false alarms. Outages are
-    /// silent regions, ungraceful runs, and the lines of --outages.
+    /// unreachable regions, ungraceful runs, and the lines of --outages.
     Test(replay::TestArgs),
     /// Disable a trigger without deleting it
     Disable(NameArgs),

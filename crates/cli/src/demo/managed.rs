@@ -50,7 +50,7 @@ pub(super) async fn play(folder: &Path, progress: &Progress) -> Result<bool, Fai
     cluster.kill_region("east");
     server.kill().and_then(|()| server.wait()).context("cannot kill the database")?;
     progress.bad("kill -9: the database, the keeper, the agent and the coordinator of east");
-    progress.note("east might only be cut off, so Baton waits until its lease has run out");
+    progress.note("east might only be cut off, so Baton waits until its lease has expired");
     let announced_ms = await_failover(&client, &mut customer, progress).await?;
 
     progress.title("East returns, the service moves back, and the leader dies on the way");
@@ -105,8 +105,8 @@ async fn await_failover(client: &Client, customer: &mut Customer, progress: &Pro
         service.outages.first().is_some_and(|last| last.has_promoted && last.ended_at.is_some())
     };
     let outage = &watch(client, progress, has_receipt).await?.outages[0];
-    progress.event(&format!("Baton's receipt: {}", format_receipt(outage)));
-    outage.announced_loss_ms.context("the failover has announced no loss")
+    progress.event(&format!("Baton's outage report: {}", format_receipt(outage)));
+    outage.announced_loss_ms.context("the failover has stated no maximum loss")
 }
 
 async fn move_back(cluster: &mut Cluster, client: &Client, progress: &Progress) -> Result<()> {
@@ -139,7 +139,7 @@ fn prove(orders: &[Order], announced_ms: u64, progress: &Progress) -> Result<boo
         (
             missing.iter().all(is_announced),
             format!(
-                "{} of {} acknowledged orders are missing; Baton announced that west could lack the last {} of east",
+                "{} of {} acknowledged orders are missing; the maximum loss was the last {} of east",
                 missing.len(),
                 orders.len(),
                 describe(announced_ms)

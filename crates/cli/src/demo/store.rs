@@ -50,7 +50,7 @@ pub(crate) fn run(verb: &str) -> Result<()> {
             let (copy, is_planned) = (store_at("BATON_STANDBY_PORT")?, env::var("BATON_MODE")? == "graceful");
             wait_until(
                 || !is_planned || copy.read().is_ok_and(|data| data.orders == last.orders),
-                || "the copy lacks orders".to_owned(),
+                || "the replica lacks orders".to_owned(),
             )
         }
         "promote" => {

@@ -31,7 +31,12 @@ pub(crate) fn group<'a>(hosts: &'a [Host], answers: &'a BTreeMap<String, Answer>
 impl fmt::Display for Database<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let servers = self.0.iter().map(|(host, server)| {
-            format!("{}:{} ({})", host.name, server.port, if server.is_primary { "primary" } else { "copy" })
+            format!(
+                "{}:{} ({})",
+                host.name,
+                server.port,
+                if server.is_primary { "primary" } else { "replica" }
+            )
         });
         write!(f, "{} on {}", self.driver(), Vec::from_iter(servers).join(", "))
     }
@@ -55,7 +60,7 @@ impl Database<'_> {
             _ if let Some((name, _)) = service => return Some(format!("is the service {name}")),
             0 => "has its primary on none of the hosts, or has not copied it yet",
             2.. => "has several primaries",
-            _ if self.0.len() == 1 => "has no copy",
+            _ if self.0.len() == 1 => "has no replica",
             _ if BTreeSet::from_iter(self.0.iter().map(|(host, _)| &host.region)).len() < self.0.len() => {
                 "has two servers in one region; each side needs a region of its own"
             }

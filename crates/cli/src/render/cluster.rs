@@ -1,5 +1,6 @@
 //! The status of the cluster, and its agents.
 
+use baton_report::services::usual_word;
 use std::fmt::Write;
 
 use baton_client::view::{Agent, AgentStatus, ClusterStatus, MemberRole};
@@ -100,7 +101,7 @@ fn agents(agents: &[Agent]) -> String {
         .styled("STATUS", |agent| match agent.status() {
             _ if agent.drained => Cell::from("drained"),
             AgentStatus::Live => Cell::new(&agent.status, Style::new().green()),
-            _ => Cell::new(&agent.status, Style::new().yellow()),
+            _ => Cell::new(usual_word(&agent.status), Style::new().yellow()),
         })
         .column("RUNNING", |agent| agent.running)
         .column("SLOTS", |agent| agent.slots)

@@ -13,7 +13,7 @@ impl Data for HostList {
             .column("REGION", |host| &host.region)
             .column("ADDRESS", |host| or_dash(host.address.as_ref()))
             .column("COORDINATOR", |host| or_dash(host.coordinator.as_ref()))
-            .column("AGENT", |host| if host.live { "live" } else { "silent" })
+            .column("AGENT", |host| if host.live { "live" } else { "unreachable" })
             .column("SERVICES", |host| join_or_dash(&Vec::from_iter(host.services.keys().cloned()), ","))
             .text()
     }

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use baton_client::view::{Health, RenewalGap, Service, ServiceDetails, ServiceLimits, ServiceList};
 use baton_plan::duration::describe;
-use baton_report::services::{describe_side, remedy};
+use baton_report::services::{describe_side, remedy, usual_word};
 use baton_report::{format_availability, format_receipt};
 use owo_colors::Style;
 use serde::Serialize;
@@ -202,14 +202,14 @@ fn render_sides(service: &Service) -> String {
     let has_primary = service.sides.iter().any(|side| side.primary);
     for side in &service.sides {
         let other = match side.open {
-            Some(_) if !side.may_take_over => "standby, never primary",
-            Some(_) => "standby",
+            Some(_) if !side.may_take_over => "replica, never primary",
+            Some(_) => "replica",
             None => "stopped",
         };
         let cells = [
             side.region.clone(),
             or_dash(has_primary.then_some(if side.primary { "primary" } else { other })),
-            format!("{}{}", side.role, if side.follows { ", follows" } else { "" }),
+            format!("{}{}", usual_word(&side.role), if side.follows { ", follows" } else { "" }),
             or_dash(side.open.map(|is_open| if is_open { "allowed" } else { "refused" })),
             or_dash(side.position),
             or_dash(side.lineage.as_ref()),
@@ -263,7 +263,7 @@ pub(super) fn join_paragraphs<const N: usize>(texts: [String; N]) -> String {
 
 fn format_region(service: &Service, region: &str) -> String {
     let is_silent = service.silent.iter().any(|silent| silent == region);
-    format!("{region}{}", if is_silent { " (silent)" } else { "" })
+    format!("{region}{}", if is_silent { " (unreachable)" } else { "" })
 }
 
 fn format_limits(limits: ServiceLimits) -> Option<String> {

@@ -2,6 +2,7 @@
 
 use baton_client::view::{LockList, Region, RegionList, ResourceList};
 use baton_plan::duration::describe;
+use baton_report::services::usual_word;
 use owo_colors::Style;
 
 use super::{Cell, Table, join_or_dash, or_dash, printable};
@@ -11,7 +12,7 @@ impl Data for RegionList {
     fn table(&self) -> String {
         Table::of(&self.regions)
             .styled("REGION", |region| Cell::new(&region.region, style(region)))
-            .styled("STATUS", |region| Cell::new(&region.status, style(region)))
+            .styled("STATUS", |region| Cell::new(usual_word(&region.status), style(region)))
             .column("COORDINATORS", |region| {
                 join_or_dash(&region.members.iter().map(u64::to_string).collect::<Vec<_>>(), ",")
             })

@@ -120,7 +120,7 @@ fn z04_a_whole_host_that_was_frozen_continues_where_that_is_safe() {
     cluster.add_agent("west-2", "west", 4);
     let shown = cluster.wait_for_classes(&run, ["running", "succeeded", "in_doubt", "in_doubt"]);
     let known = text(&shown["steps"][3]["doubt"], "known").to_owned();
-    assert!(known.contains("has been silent") && known.contains("may still act"), "{known}");
+    assert!(known.contains("has been unreachable") && known.contains("may still act"), "{known}");
     cluster.signal_host("west-1", Signal::CONT);
     // The old attempt of the step that may be repeated ends with its lease; the others go on.
     cluster.wait_for_classes(&run, ["running", "succeeded", "running", "running"]);

@@ -100,7 +100,7 @@ fn two_buttons_move_a_lost_region() {
         ));
         browser.click(&format!("{form} button"), label);
     };
-    browser.wait_for_text("east is silent: 0 of 3 services moved");
+    browser.wait_for_text("east is unreachable: 0 of 3 services moved");
     submit(&mut browser, "#move-east", "Move the services");
     browser.wait_for_text("Turn it off.");
     browser.wait_until("/down.* · 1 open question/.test(document.title)");

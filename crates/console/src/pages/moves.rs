@@ -91,7 +91,7 @@ impl Card<'_> {
         let title = match self.region {
             Some(region) => format!(
                 "{region} is {}: {done} of {services} moved",
-                if is_declared { "lost" } else { "silent" }
+                if is_declared { "lost" } else { "unreachable" }
             ),
             None => format!("{services} being moved"),
         };

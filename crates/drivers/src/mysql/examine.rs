@@ -54,7 +54,7 @@ pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
         all.extend(of_versions(own.settings.get("version"), primary.settings.get("version")));
         all.extend(
             if is_limited { None } else { findings::clone_obstacle(values, &own, &primary)? }
-                .map(|text| Finding::new(Risk, "clone", &format!("it could not get a new copy: {text}"))),
+                .map(|text| Finding::new(Risk, "clone", &format!("it could not be cloned: {text}"))),
         );
     } else if let Ok(copy) = values.standby()
         && let Err(error) = Session::remote(side, &copy)

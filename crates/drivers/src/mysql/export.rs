@@ -38,7 +38,7 @@ pub(super) fn export(side: &Side, transfer: &Transfer) -> Result<Outputs> {
         ensure!(!ledger.has_gone_back, "its binary log was reset, so its numbers may stand for other writes");
         ensure!(
             transfer.from >= promotion.base.count(),
-            "the copy lacks transactions from before the promotion"
+            "the replica lacks transactions from before the promotion"
         );
         let end = write_log(&listed_files(data, &ledger.log_index)?, &promotion, transfer)?;
         Ok(end.map(LogEnd::outputs).unwrap_or_default())
@@ -60,7 +60,7 @@ fn find_start(paths: &[PathBuf], promotion: &Promotion, position: u64) -> Result
             return Ok((index, before));
         }
     }
-    bail!("it no longer has the log that the copy needs; raise binlog_expire_logs_seconds")
+    bail!("it no longer has the binlog that the replica needs; raise binlog_expire_logs_seconds")
 }
 
 /// The next transaction, with all of its events checked if the copy needs it.

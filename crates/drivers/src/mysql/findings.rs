@@ -15,8 +15,8 @@ const MAX_PASSWORD_BYTES: usize = 32;
 const SETUP: [Rule<'_>; 5] = [
     ("gtid_mode", "ON", "Baton cannot compare the sides"),
     ("performance_schema", "ON", "Baton cannot see the replication"),
-    ("log_bin", "ON", "it cannot feed a copy"),
-    ("log_replica_updates", "ON", "it could not feed the other copies after a move"),
+    ("log_bin", "ON", "it cannot feed a replica"),
+    ("log_replica_updates", "ON", "it could not feed the other replicas after a move"),
     ("persisted_globals_load", "ON", "it would take writes after a restart"),
 ];
 const WRITING: [Rule<'_>; 4] = [
@@ -26,8 +26,8 @@ const WRITING: [Rule<'_>; 4] = [
     ("offline_mode", "OFF", "it takes no clients"),
 ];
 const APPLYING: [Rule<'_>; 2] = [
-    ("replica_skip_errors", "OFF", "as a copy it passes over rows that it cannot apply"),
-    ("replica_exec_mode", "STRICT", "as a copy it passes over rows that it cannot apply"),
+    ("replica_skip_errors", "OFF", "as a replica it passes over rows that it cannot apply"),
+    ("replica_exec_mode", "STRICT", "as a replica it passes over rows that it cannot apply"),
 ];
 const LOGGING: [Rule<'_>; 3] = [
     ("sync_binlog", "1", "its data and its log can differ after a power cut"),
@@ -199,13 +199,13 @@ pub(super) fn of_server(values: &Values, own: &Server) -> Vec<Finding> {
             values.has("synchronous") && settings.get("relay_log_recovery") == "ON",
             Risk,
             "relay_log_recovery",
-            "as a copy it drops confirmed commits at a restart; turn relay_log_recovery off",
+            "as a replica it drops confirmed commits at a restart; turn relay_log_recovery off",
         ),
         when(
             settings.get("binlog_format") == "STATEMENT",
             Risk,
             "binlog_format",
-            "a statement can give its copies other rows; set binlog_format to ROW",
+            "a statement can give its replicas other rows; set binlog_format to ROW",
         ),
     ];
     let all = [
@@ -220,7 +220,7 @@ pub(super) fn of_grants(values: &Values, own: &Server) -> Option<Finding> {
     let missing = PRIVILEGES.into_iter().filter(|name| !own.has_privilege(name));
     about(Risk, baton_plan::finding::PRIVILEGES, missing.map(str::to_owned).collect(), |names| {
         format!(
-            "the user {} lacks {names}, so a move or a new copy may fail; use GRANT ALL ON *.*",
+            "the user {} lacks {names}, so a move or a clone may fail; use GRANT ALL ON *.*",
             values.get("user")
         )
     })
@@ -239,18 +239,18 @@ pub(super) fn of_copy(own: &Server, primary: &Server) -> Result<Vec<Finding>> {
     let others = [
         about(Incomplete, "filters", filters.into_iter().collect(), |names| {
             format!(
-                "the replication filters {names} keep writes from the copy; remove them on all sides, and give this side a new copy"
+                "the replication filters {names} keep writes from the replica; remove them on all sides, and clone this side again"
             )
         }),
         when(
             settings.get("replica_type_conversions").contains("ALL_LOSSY"),
             Incomplete,
             "replica_type_conversions",
-            "the copy may shorten values; remove ALL_LOSSY from replica_type_conversions",
+            "the replica may shorten values; remove ALL_LOSSY from replica_type_conversions",
         ),
         about(Volatile, "memory-tables", primary.names("memory-table"), |names| {
             format!(
-                "a copy that has restarted lacks the rows of the MEMORY tables {names}; convert them to InnoDB"
+                "a replica that has restarted lacks the rows of the MEMORY tables {names}; convert them to InnoDB"
             )
         }),
         about(Unfit, "users", users.into_iter().collect(), |names| {

@@ -108,11 +108,11 @@ fn rejoin(pair: &mut Pair<'_>) -> Result<()> {
         }
     };
     let saved = surplus.secure(pair, &ledger)?;
-    println!("this side gets a new copy, because {cause}");
+    println!("this side is cloned, because {cause}");
     clone::clone(pair, saved)?;
     match channel::connect(pair, &logins)? {
         Replication::Works => Ok(()),
-        Replication::NeedsClone { text, .. } => bail!("the new copy cannot replicate: {text}"),
+        Replication::NeedsClone { text, .. } => bail!("the clone cannot replicate: {text}"),
     }
 }
 

@@ -82,7 +82,7 @@ pub(super) fn import(side: &Side, transfer: &Transfer) -> Result<()> {
     if !state.is_read_only || matches!(state.applier, Thread::Failed { .. }) || !has_channel && !is_fallback {
         refuse!("the server is no replica that applies its relay log");
     } else if !available.contains(&needed) {
-        refuse!("the rescued log does not continue that of the copy");
+        refuse!("the rescued binlog does not continue that of the replica");
     } else if !has_channel {
         // Only a channel has a relay log. Without a user, it can receive nothing.
         let host = quote(&side.values.primary()?.host);

@@ -40,7 +40,7 @@ fn release_running(side: &Side, session: &mut Session) -> Result<Vec<String>> {
                 .to_owned(),
         );
     } else {
-        remains.push("the copy has `super_read_only = ON` persisted, so it starts read-only".to_owned());
+        remains.push("the replica has `super_read_only = ON` persisted, so it starts read-only".to_owned());
         if state.receiver != Thread::Missing {
             remains.push(give_login_back(side, session, &state)?);
         }
@@ -71,7 +71,7 @@ fn give_login_back(side: &Side, own: &mut Session, state: &State) -> Result<Stri
     let whose =
         if user == side.values.get("user") { ", which is Baton's login, so keep that user" } else { "" };
     Ok(format!(
-        "the copy replicates as the user {user}{whose}. If Baton has set its channel up, that uses auto-positioning, and connects again each second"
+        "the replica replicates as the user {user}{whose}. If Baton has set its channel up, that uses auto-positioning, and connects again each second"
     ))
 }
 

@@ -49,7 +49,7 @@ pub(super) fn prepare(side: &Side) -> Result<()> {
 
 /// Why a move would keep clients waiting now, or end a backup.
 fn obstacle(primary: &mut Session, copy: &mut Session) -> Result<Option<String>> {
-    for (name, session) in [("copy", &mut *copy), ("primary", &mut *primary)] {
+    for (name, session) in [("replica", &mut *copy), ("primary", &mut *primary)] {
         let state = State::read(session)?;
         if let Some(id) = clients::backup(session, &state)? {
             return Ok(Some(format!(
@@ -58,7 +58,7 @@ fn obstacle(primary: &mut Session, copy: &mut Session) -> Result<Option<String>>
         }
     }
     if !copy.applies_within(&primary.executed()?, 2)? {
-        return Ok(Some(format!("the copy has not caught up within ten seconds; {MAY_BE_HELD}")));
+        return Ok(Some(format!("the replica has not caught up within ten seconds; {MAY_BE_HELD}")));
     }
     Ok(clients::long_writer(primary)?.map(|id| {
         format!("the session {id} has been writing for more than two seconds; let it end, or end it")
@@ -122,7 +122,7 @@ fn hand_over(side: &Side, session: &mut Session) -> Result<()> {
     let has_all = holds_within(Duration::from_secs(5), || {
         Ok(State::read(copy)?.available_transactions().contains(&last))
     })?;
-    ensure!(has_all, "the copy at {address} has not received the last transactions within five seconds");
+    ensure!(has_all, "the replica at {address} has not received the last transactions within five seconds");
     Ok(())
 }
 

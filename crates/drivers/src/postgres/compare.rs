@@ -108,6 +108,6 @@ fn of_room(side: &Side, own: &Session, primary: &Session) -> Result<Option<Findi
     };
     let (needed, room) = (mebibytes(primary)?, mebibytes(own)? + (files::free_bytes(&side.file(LOG))? >> 20));
     let text =
-        format!("its disk has room for {room} MiB of log, and the primary keeps {needed} MiB; make room");
+        format!("its disk has room for {room} MiB of WAL, and the primary keeps {needed} MiB; make room");
     Ok(when(room < needed, FindingKind::Risk, "room", &text))
 }

@@ -99,7 +99,7 @@ pub(super) fn low_limit(standby: &Fields, primary: &Fields) -> Result<Option<Str
         let (own, needed) = (standby.number(name)?, primary.number(name)?);
         if own < needed {
             return Ok(Some(format!(
-                "{name} is {own} on the standby and {needed} on the primary; raise it, and restart the standby"
+                "{name} is {own} on the replica and {needed} on the primary; raise it, and restart the replica"
             )));
         }
     }

@@ -93,7 +93,7 @@ pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
                 FindingKind::Fragile,
                 "primary-conninfo",
                 &format!(
-                    "the standby could not connect again; correct its primary_conninfo: {}",
+                    "the replica could not connect again; correct its primary_conninfo: {}",
                     cause(&error)
                 ),
             ));

@@ -106,7 +106,7 @@ fn last_shared_page(log: &Log, from: u64) -> Result<u64> {
         }
         ensure!(
             has_earlier,
-            "it no longer has the log at {}, which the copy needs; give the copy a slot, or raise wal_keep_size",
+            "it no longer has the WAL at {}, which the replica needs; give the replica a slot, or raise wal_keep_size",
             format_lsn(from)
         );
         (page, step) = (page.saturating_sub(step).max(log.segment_of(page - 1)), step.saturating_mul(2));

@@ -54,7 +54,7 @@ pub(super) fn of_server(side: &Side, own: &Server) -> Result<Vec<Finding>> {
             settings.number(name)? < least,
             Risk,
             name,
-            &format!("{name} leaves no room for a new copy; raise it to at least {least}"),
+            &format!("{name} leaves no room for a base backup; raise it to at least {least}"),
         ))
     };
     let (names, slots) = (settings.intended(STANDBY_NAMES), settings.intended(AWAITED_SLOTS));
@@ -64,21 +64,21 @@ pub(super) fn of_server(side: &Side, own: &Server) -> Result<Vec<Finding>> {
     let foreign_slots =
         own.slots.iter().filter(|slot| !slot.is_temporary && !slot.name.starts_with(PREFIX)).count() as u64;
     let all = [
-        when(Awaited::parse(names).count > 1, Unfit, STANDBY_NAMES, &format!("its commits would wait for {names}, and Baton provides one standby; lower {STANDBY_NAMES}")),
-        when(waits && settings.get("allow_alter_system") == "off", Unfit, "allow_alter_system", "its commits could not go on without a standby, because allow_alter_system is off; turn it on"),
+        when(Awaited::parse(names).count > 1, Unfit, STANDBY_NAMES, &format!("its commits would wait for {names}, and Baton provides one replica; lower {STANDBY_NAMES}")),
+        when(waits && settings.get("allow_alter_system") == "off", Unfit, "allow_alter_system", "its commits could not go on without a replica, because allow_alter_system is off; turn it on"),
         when(slots.contains(',') || !slots.is_empty() && side.names_copies(), Unfit, AWAITED_SLOTS, &format!("its subscribers would wait for the slots {slots}; Baton provides one such slot, and only for two sides")),
         when(!VERSIONS.contains(&version), Risk, "version", &format!("this release of Baton is not tested with PostgreSQL {version}; upgrade one of them")),
         when(!settings.get("promote_trigger_file").is_empty(), Risk, "promote_trigger_file", "another program could promote it; remove promote_trigger_file"),
-        when(settings.get("wal_receiver_timeout") == "0", Risk, "wal_receiver_timeout", "as a standby, it would not notice a broken connection; set wal_receiver_timeout"),
-        when(settings.get("wal_receiver_status_interval") == "0", Risk, "wal_receiver_status_interval", "as a standby, it would not report its position; set wal_receiver_status_interval"),
+        when(settings.get("wal_receiver_timeout") == "0", Risk, "wal_receiver_timeout", "as a replica, it would not notice a broken connection; set wal_receiver_timeout"),
+        when(settings.get("wal_receiver_status_interval") == "0", Risk, "wal_receiver_status_interval", "as a replica, it would not report its position; set wal_receiver_status_interval"),
         off("fsync", "a power cut can damage its data unnoticed"),
-        off("hot_standby", "Baton cannot ask it while it is a standby"),
-        off("update_process_title", "it would not hand over its log once it is closed"),
+        off("hot_standby", "Baton cannot ask it while it is a replica"),
+        off("update_process_title", "it would not hand over its WAL once it is fenced"),
         // A base backup needs two senders and two slots.
         too_low("max_wal_senders", sides.max(own.senders + 1))?,
         too_low("max_replication_slots", foreign_slots + sides + 1)?,
         about(Risk, "subscriptions", own.subscriptions.clone(), |names| {
-            format!("a failover can lose rows of this server's subscriptions {names}, because a closed primary goes on consuming them; disable them, or let another server subscribe")
+            format!("a failover can lose rows of this server's subscriptions {names}, because a fenced primary goes on consuming them; disable them, or let another server subscribe")
         }).filter(|_| !own.is_standby),
         of_pending(&side.values, own.pending.0.keys().cloned().collect()),
         about(Fragile, "pg_hba", own.wrong_lines.clone(), |lines| format!("the server would not start again; correct {lines}")),
@@ -137,7 +137,7 @@ pub(super) fn of_copy(side: &Side, own: &Server, primary: &Server) -> Result<Vec
             has_target,
             Incomplete,
             "recovery_target",
-            "its replay ends at a recovery target; remove that, and restart the standby",
+            "its replay ends at a recovery target; remove that, and restart the replica",
         ),
         when(
             settings.number("recovery_min_apply_delay")? > 0,
@@ -148,7 +148,7 @@ pub(super) fn of_copy(side: &Side, own: &Server, primary: &Server) -> Result<Vec
         of_versions(settings.get("server_version"), primary.settings.get("server_version")),
         about(Fragile, "falling-limits", falling.map(str::to_owned).collect(), |names| {
             format!(
-                "no standby starts with less {names} than its primary has; first lower that on the primary, and restart that yourself, as in the manual's routine.md"
+                "no replica starts with less {names} than its primary has; first lower that on the primary, and restart that yourself, as in the manual's routine.md"
             )
         }),
         about(Fragile, "pending-limits", lone.map(str::to_owned).collect(), |names| {
@@ -156,7 +156,7 @@ pub(super) fn of_copy(side: &Side, own: &Server, primary: &Server) -> Result<Vec
         }),
         about(Risk, "pending-limits", prepared, |names| {
             format!(
-                "the next restart of the primary raises {names}, so the standby must restart first; run `baton service restart {}`",
+                "the next restart of the primary raises {names}, so the replica must restart first; run `baton service restart {}`",
                 side.values.service()
             )
         }),
@@ -169,7 +169,7 @@ pub(super) fn of_copy(side: &Side, own: &Server, primary: &Server) -> Result<Vec
             primary_waits && !waits && !side.values.has("synchronous"),
             Risk,
             "synchronous",
-            "as the primary, its commits would wait for no copy, unlike those of the present one; write `synchronous: true` under `with`",
+            "as the primary, its commits would wait for no replica, unlike those of the present one; write `synchronous: true` under `with`",
         ),
         only_here(Unfit, "default_transaction_read_only", "on", "clients could not write"),
         only_here(Risk, "archive_mode", "off", "it would archive no log"),

@@ -81,7 +81,7 @@ fn rejoin(launcher: &Launcher<'_>, primary: &Primary) -> Result<RejoinMethod> {
         .map_err(|error| refusal(format!("{error:#}; correct the path, or empty the directory")))?;
     if own.control.system != primary.system {
         refuse!(
-            "{side} is no copy of the database at {}; correct the path, or stop its server and empty the directory",
+            "{side} is no replica of the database at {}; correct the path, or stop its server and empty the directory",
             primary.session.address
         );
     }
@@ -174,7 +174,7 @@ fn replace(
     rebuild.finish()?;
     ensure!(
         standby.start()?,
-        "{} has removed log that the new copy needs; check its disk and max_slot_wal_keep_size",
+        "{} has removed WAL that the base backup needs; check its disk and max_slot_wal_keep_size",
         primary.session.address
     );
     Ok(method)

@@ -51,14 +51,14 @@ pub(super) fn import(side: &Side, transfer: &Transfer) -> Result<()> {
         || !side.file(STANDBY_SIGNAL).exists()
         || side.file("promote").exists()
     {
-        refuse!("the server of {side} is no standby");
+        refuse!("the server of {side} is no replica");
     } else if config.targets().next().is_some() {
         refuse!("the server of {side} restores to a point in time");
     }
     if let Err(other) = transfer.require_lineage(&own.log.history.lineage(own.control.system)) {
         enter_timeline(side, &mut own, &read_branch(&transfer.file)?.ok_or(other)?, transfer)?;
     }
-    let end = own.end.context("the log of the copy is damaged")?;
+    let end = own.end.context("the WAL of the replica is damaged")?;
     let start = Imported::read(side, &own)?.map_or(end, |earlier| earlier.range.start);
     let imported =
         Imported { timeline: own.log.history.timeline, range: start..number_at(&transfer.file, 0)? };
@@ -122,7 +122,7 @@ fn obstacle(own: &History, end: u64, known: &[u32], next: &History) -> Option<&'
 fn enter_timeline(side: &Side, own: &mut Stored, branch: &Branch, transfer: &Transfer) -> Result<()> {
     let (next, file) = (History::parse(branch.timeline, &branch.history)?, History::file(branch.timeline));
     transfer.require_lineage(&next.lineage(own.control.system))?;
-    let (end, fork) = (own.end.context("the log of the fallback is damaged")?, next.beginning());
+    let (end, fork) = (own.end.context("the WAL of the previous primary is damaged")?, next.beginning());
     if let Some(why) = obstacle(&own.log.history, end, &History::known_timelines(side)?, &next) {
         refuse!("{why}");
     } else if files::read(&side.file(&file))?.is_some_and(|text| text != branch.history) {
@@ -130,7 +130,7 @@ fn enter_timeline(side: &Side, own: &mut Stored, branch: &Branch, transfer: &Tra
     }
     ensure!(
         number_at(&transfer.file, 0)? > fork,
-        "the fallback lacks too much log from before the promotion"
+        "the previous primary lacks too much WAL from before the promotion"
     );
     extend_log(&own.log, end..fork, &transfer.file)?;
     files::write(&side.file(&file), branch.history.as_bytes())?;
@@ -150,7 +150,7 @@ fn enter_timeline(side: &Side, own: &mut Stored, branch: &Branch, transfer: &Tra
 pub(super) fn extend_log(log: &Log, range: Range<u64>, exported: &File) -> Result<()> {
     ensure!(
         number_at(exported, NUMBER_BYTES)? <= range.start,
-        "the rescued log does not continue that of the copy"
+        "the rescued WAL does not continue that of the replica"
     );
     for part in parts(exported) {
         let (start, bytes) = part?;
@@ -162,7 +162,7 @@ pub(super) fn extend_log(log: &Log, range: Range<u64>, exported: &File) -> Resul
         if !known.is_empty() && log.has_segment(start)? {
             ensure!(
                 known == log.bytes(start..border)?,
-                "the rescued log differs from that of the copy before {}",
+                "the rescued WAL differs from that of the replica before {}",
                 format_lsn(border)
             );
         }

@@ -33,12 +33,12 @@ fn catch_up(side: &Side) -> Result<()> {
     };
     // A checkpoint may remove log that the standby has not received.
     if !reaches("pg_last_wal_receive_lsn")? {
-        refuse!("the standby is more than ten seconds behind; try again when it has caught up");
+        refuse!("the replica is more than ten seconds behind; try again when it has caught up");
     }
     primary.run_while("CHECKPOINT", |_| Ok(()))?;
     if !reaches("pg_last_wal_replay_lsn")? {
         refuse!(
-            "the standby's replay is more than ten seconds behind; end the queries that block it, or wait until it has caught up"
+            "the replica's replay is more than ten seconds behind; end the queries that block it, or wait until it has caught up"
         );
     }
     // The stop would wait for a subscriber that reads nothing.

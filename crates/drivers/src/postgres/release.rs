@@ -76,7 +76,7 @@ impl Release<'_> {
         if side.values.is_primary().is_ok_and(|is_primary| !is_primary) {
             files::touch(&side.file(STANDBY_SIGNAL))?;
             self.remains
-                .push("the server is stopped, and starts as a standby; it may need a new copy".into());
+                .push("the server is stopped, and starts as a replica; it may need a base backup".into());
         }
         for region in side.values.list("sides") {
             let slot = side.file("pg_replslot").join(slots::copy_name(region));
@@ -125,7 +125,7 @@ impl Release<'_> {
                         &login.with("dbname", own.get("dbname").unwrap_or_default()).to_string(),
                     )?;
                 }
-                None => self.remains.push(format!("the standby replicates as the superuser {}", own.user())),
+                None => self.remains.push(format!("the replica replicates as the superuser {}", own.user())),
             }
         }
         // Logical slots fail over through this one.
@@ -155,7 +155,7 @@ impl Release<'_> {
             || Ok(slots::list(primary)?.iter().any(|slot| slot.name == *name && slot.reader.is_some()));
         if !holds_within(RECONNECT_TIMEOUT, is_read)? {
             self.remains.push(format!(
-                "the standby does not read its slot {name} yet, so that holds log on the primary"
+                "the replica does not read its slot {name} yet, so that holds WAL on the primary"
             ));
         }
         Ok(())
@@ -181,12 +181,12 @@ impl Release<'_> {
         }
         if last != wanted {
             self.remains.push(format!(
-                "{STANDBY_NAMES} stays {last:?}, because no standby that streams fits {wanted:?}"
+                "{STANDBY_NAMES} stays {last:?}, because no replica that streams fits {wanted:?}"
             ));
         }
         if !last.is_empty() {
             self.remains.push(format!(
-                "commits wait for a standby, and nothing clears {STANDBY_NAMES} any more if that is lost"
+                "commits wait for a replica, and nothing clears {STANDBY_NAMES} any more if that is lost"
             ));
         }
         let slot = settings.intended(AWAITED_SLOTS);
@@ -197,7 +197,7 @@ impl Release<'_> {
             {
                 self.set(AWAITED_SLOTS, slot)?;
             } else {
-                self.remains.push(format!("{AWAITED_SLOTS} stays empty, because no standby reads {slot}"));
+                self.remains.push(format!("{AWAITED_SLOTS} stays empty, because no replica reads {slot}"));
             }
         }
         Ok(())

@@ -87,7 +87,7 @@ fn apply_own_log(
     progress: &mut Progress,
 ) -> Result<Option<String>> {
     let lacks = |what: &str, at: u64| {
-        Some(format!("{what} {}, and the announced loss counts on {}", format_lsn(at), format_lsn(announced)))
+        Some(format!("{what} {}, and the maximum loss counts on {}", format_lsn(at), format_lsn(announced)))
     };
     let applied = || session.map(|session| Answer::of(session).map(|answer| answer.applied)).transpose();
     if applied()? >= Some(announced) {
@@ -96,7 +96,7 @@ fn apply_own_log(
     hide_archived_log(side)?;
     let Stored { log, end, .. } = Stored::read(side)?;
     let Some(goal) = goal(&log, end.unwrap_or(0), announced)? else {
-        return Ok(lacks("the log of the standby ends at", end.unwrap_or(0)));
+        return Ok(lacks("the WAL of the replica ends at", end.unwrap_or(0)));
     };
     let (Some(session), Some(mut reached)) = (session, applied()?) else { return Ok(None) };
     if reached >= goal {
@@ -121,7 +121,7 @@ fn apply_own_log(
         progress.report(reached, text);
         Ok(progress.still_for() >= IDLE_TIME && is_idle(session)?)
     })?;
-    Ok(lacks("the standby has applied its log up to", reached).filter(|_| reached < goal))
+    Ok(lacks("the replica has applied its WAL up to", reached).filter(|_| reached < goal))
 }
 
 /// Whether the replay waits for more log.

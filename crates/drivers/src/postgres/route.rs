@@ -27,7 +27,7 @@ fn redirect(side: &Side, primary: &Session, name: &str) -> Result<()> {
     let (old, wanted, address) = (Answer::of(&standby)?, Answer::of(primary)?, side.values.address()?);
     ensure!(
         old.is_standby && old.system() == wanted.system() && !old.conninfo.is_empty(),
-        "{name} is no streaming standby of this database"
+        "{name} is no streaming replica of this database"
     );
     let (login, slot) =
         (Conninfo::parse(&old.conninfo)?, standby.get::<String>("current_setting('primary_slot_name')")?);

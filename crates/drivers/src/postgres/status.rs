@@ -138,7 +138,8 @@ pub(super) fn status(side: &Side) -> Result<Outputs> {
             Ok(session) => of_running(side, &session),
             // The canary shows this for a primary.
             Err(error) if error.kind == NoLogin::Busy && side.file(STANDBY_SIGNAL).exists() => {
-                let warning = format!("the copy in {} takes no clients: {error}", side.values.get("region"));
+                let warning =
+                    format!("the replica in {} takes no clients: {error}", side.values.get("region"));
                 Ok([of_unreachable(side)?, vec![("warning", warning)]].concat())
             }
             Err(error) if matches!(error.kind, NoLogin::Closed | NoLogin::Busy) => of_unreachable(side),

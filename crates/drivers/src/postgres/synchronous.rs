@@ -132,9 +132,9 @@ impl Waiting {
             None if !side.values.has("synchronous") || !side.values.get("standbys").is_empty() => {}
             None if self.applies_to_all => {
                 let names = Vec::from_iter(self.receivers.iter().filter(|one| one.fits).map(|one| one.name.as_str())).join(", ");
-                outputs.push(("warning", format!("a commit may miss the copy, because a receiver that is no side fits {STANDBY_NAMES}; stop that receiver, or name only the sides there. These fit: {names}")));
+                outputs.push(("warning", format!("a commit may miss the replica, because a receiver that is no side fits {STANDBY_NAMES}; stop that receiver, or name only the sides there. These fit: {names}")));
             }
-            None => outputs.push(("warning", "a commit may miss the copy, because synchronous_commit is not on for all roles and databases; turn it on".into())),
+            None => outputs.push(("warning", "a commit may miss the replica, because synchronous_commit is not on for all roles and databases; turn it on".into())),
         }
         outputs
     }
@@ -199,7 +199,7 @@ pub(super) fn synchronize(side: &Side) -> Result<()> {
             session.replace_setting(STANDBY_NAMES, "", &wanted)?;
         }
         bail!(
-            "no standby that streams fits {names}; if one streams, correct {STANDBY_NAMES}, or the application_name of the standby"
+            "no replica that streams fits {names}; if one streams, correct {STANDBY_NAMES}, or the application_name of the replica"
         );
     }
     println!("commits wait for {names}");

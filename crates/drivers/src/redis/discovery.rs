@@ -43,7 +43,7 @@ pub(crate) fn describe(Running { process, bin, .. }: &Running, login: &Login) ->
         ..Server::default()
     };
     if config.is_empty() || settings.get("unixsocket").is_empty() {
-        server.advice.push("start it with a configuration file that has a `unixsocket`, which Baton needs while the port is closed".to_owned());
+        server.advice.push("start it with a configuration file that has a `unixsocket`, which Baton needs while the port is fenced".to_owned());
     }
     server.set("port", port, DEFAULTS.contains(&("port", port)));
     server.set("config", config, CONFIGS.into_iter().find(|file| Path::new(file).exists()) == Some(config));

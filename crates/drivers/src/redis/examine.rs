@@ -119,7 +119,7 @@ fn of_setup(side: &Side, session: &mut Session, own: &Server) -> Result<Vec<Find
             Unfit,
             "restart-guard",
             &format!(
-                "after a restart without its data, this server would empty its copies; end {config} with the line `{}`",
+                "after a restart without its data, this server would empty its replicas; end {config} with the line `{}`",
                 FOLLOW_NOBODY.join(" ")
             ),
         ),

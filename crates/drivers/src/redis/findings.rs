@@ -15,8 +15,8 @@ const MIN_VERSION: [u16; 3] = [6, 2, 2];
 const MIN_FREE_BYTES: u64 = 16 << 20;
 const SETUP: [Rule<'_>; 4] = [
     ("cluster-enabled", "no", "the server fails over by itself"),
-    ("replica-read-only", "yes", "a copy would take writes"),
-    ("replica-serve-stale-data", "yes", "a copy would not answer Baton while its primary is gone"),
+    ("replica-read-only", "yes", "a replica would take writes"),
+    ("replica-serve-stale-data", "yes", "a replica would not answer Baton while its primary is gone"),
     ("min-replicas-to-write", "0", "a new primary would refuse writes"),
 ];
 
@@ -109,7 +109,7 @@ pub(super) fn of_server(values: &Values, Server { settings, .. }: &Server) -> Ve
         "replica-priority 0 says that it must never take over; raise that, or give the side `failover: never`",
     );
     let mut all = of_listeners(values, &listeners);
-    all.extend(of_rules(Risk, settings, &[("rdma-port", "0", "no keeper can close it")]));
+    all.extend(of_rules(Risk, settings, &[("rdma-port", "0", "no keeper can fence it")]));
     all.extend(priority);
     all
 }
@@ -125,7 +125,7 @@ pub(super) fn of_disk(
     let saves = settings.get("appendonly") == "yes" || !settings.get("save").is_empty();
     let (kind, harm) = match has_failed || saves {
         true => (Unfit, "it refuses writes as a primary"),
-        false => (Risk, "it could not take a full copy"),
+        false => (Risk, "it could not take a full resynchronization"),
     };
     let text = format!("the server cannot write its files in {}, so {harm}; make room", settings.get("dir"));
     when(has_failed || free_bytes < snapshot_bytes.max(MIN_FREE_BYTES), kind, "disk", &text)
@@ -137,7 +137,7 @@ pub(super) fn of_copy(own: &Server, primary: &Server) -> Result<Vec<Finding>> {
         settings.number("maxmemory").map(|bytes| if bytes == 0 { u64::MAX } else { bytes })
     };
     let is_lower = |name: &str| {
-        format!("{name} is {} on the copy and {} on the primary", settings.get(name), of_primary.get(name))
+        format!("{name} is {} on the replica and {} on the primary", settings.get(name), of_primary.get(name))
     };
     let evicts = settings.get("replica-ignore-maxmemory") == "no" && settings.get("maxmemory") != "0";
     let modules = primary
@@ -165,16 +165,16 @@ pub(super) fn of_copy(own: &Server, primary: &Server) -> Result<Vec<Finding>> {
             evicts,
             Incomplete,
             "replica-ignore-maxmemory",
-            "the copy evicts keys that the primary keeps; set replica-ignore-maxmemory to yes",
+            "the replica evicts keys that the primary keeps; set replica-ignore-maxmemory to yes",
         ),
         when(
             settings.number("databases")? < of_primary.number("databases")?,
             Incomplete,
             "databases",
-            &format!("{}; raise it, and restart the copy", is_lower("databases")),
+            &format!("{}; raise it, and restart the replica", is_lower("databases")),
         ),
         about(Incomplete, "modules", modules.map(str::to_owned).collect(), |names| {
-            format!("the copy cannot apply the writes of the modules {names}; load them")
+            format!("the replica cannot apply the writes of the modules {names}; load them")
         }),
         about(Unfit, "users", missing_users(own, primary), |names| {
             format!(

@@ -133,11 +133,11 @@ impl Stage {
             .number("master_sync_last_io_seconds_ago")
             .is_ok_and(|seconds| seconds >= RESTART_PATIENCE.as_secs());
         if own.get("loading") == "1" || own.get("async_loading") == "1" {
-            stage("loading the copy", own, "loading_loaded_bytes", "loading_total_bytes")
+            stage("loading the snapshot", own, "loading_loaded_bytes", "loading_total_bytes")
         } else if is_sending && primary.get("rdb_bgsave_in_progress") == "1" {
             stage("copying the primary", primary, "current_save_keys_processed", "current_save_keys_total")
         } else if is_sending || own.get("master_sync_in_progress") == "1" && !is_silent {
-            stage("receiving the copy", own, "master_sync_read_bytes", "master_sync_total_bytes")
+            stage("receiving the snapshot", own, "master_sync_read_bytes", "master_sync_total_bytes")
         } else {
             None
         }
@@ -162,7 +162,7 @@ fn await_link(side: &Side, primary: &mut Session) -> Result<()> {
         let others = source.number("connected_slaves")?.saturating_sub(1);
         if source.number("sync_full")? >= copies_before + others + MAX_FULL_COPIES {
             bail!(
-                "the full copy has begun {MAX_FULL_COPIES} times; raise client-output-buffer-limit for replicas and repl-timeout on the primary; {}",
+                "the full resynchronization has begun {MAX_FULL_COPIES} times; raise client-output-buffer-limit for replicas and repl-timeout on the primary; {}",
                 side.complaint()
             );
         }
@@ -177,7 +177,7 @@ fn await_link(side: &Side, primary: &mut Session) -> Result<()> {
         }
         ensure!(
             active.elapsed() < CONNECT_PATIENCE,
-            "the server does not copy {}; {}",
+            "the server does not replicate {}; {}",
             side.values.primary()?,
             side.complaint()
         );

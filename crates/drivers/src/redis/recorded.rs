@@ -184,8 +184,8 @@ fn either_server_can_show_that_a_copy_is_under_way() {
         };
         assert_eq!(stage("", "promoted"), None);
         assert_eq!(stage("", "sending"), Some("copying the primary"));
-        assert_eq!(stage("master_sync_in_progress=1", "promoted"), Some("receiving the copy"));
+        assert_eq!(stage("master_sync_in_progress=1", "promoted"), Some("receiving the snapshot"));
         assert_eq!(stage("master_sync_in_progress=1; master_sync_last_io_seconds_ago=9", "promoted"), None);
-        assert_eq!(stage("loading=1", "promoted"), Some("loading the copy"));
+        assert_eq!(stage("loading=1", "promoted"), Some("loading the snapshot"));
     }
 }

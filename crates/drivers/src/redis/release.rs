@@ -86,7 +86,7 @@ fn give_login_back(side: &Side, session: &mut Session, is_copy: bool) -> Result<
     let whose = if login == of_baton { ", which is Baton's login" } else { "" };
     let tls = if has_new_tls { " with TLS" } else { "" };
     Ok(Some(format!(
-        "the copy replicates{tls} as the user {user}{whose}. `CONFIG REWRITE` has stored that in {config}"
+        "the replica replicates{tls} as the user {user}{whose}. `CONFIG REWRITE` has stored that in {config}"
     )))
 }
 

@@ -57,7 +57,7 @@ impl Side {
     pub(super) fn lack_of_socket(&self) -> Option<String> {
         self.socket.as_os_str().is_empty().then(|| {
             format!(
-                "{} has no unixsocket, which Baton needs while the port is closed; add one, and restart the server",
+                "{} has no unixsocket, which Baton needs while the port is fenced; add one, and restart the server",
                 self.config.display()
             )
         })

@@ -39,7 +39,7 @@ fn await_copy(side: &Side, primary: &mut Session, patience: Duration) -> Result<
     if !has_caught_up {
         let cause = last.err().map(|error| format!(": {error:#}")).unwrap_or_default();
         refuse!(
-            "the copy at {address} has not caught up within {} s, so this side goes on serving{cause}",
+            "the replica at {address} has not caught up within {} s, so this side goes on serving{cause}",
             patience.as_secs()
         );
     }

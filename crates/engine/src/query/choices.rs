@@ -181,7 +181,7 @@ impl StepAdvisor<'_> {
         };
         let fact = match state.standing(&region, run) {
             Standing::Answers if !run.drill => "answers",
-            Standing::Silent if !run.drill => "is silent, but may still act",
+            Standing::Silent if !run.drill => "is unreachable, but may still act",
             _ => return None,
         };
         let text = format!(
@@ -213,7 +213,7 @@ impl StepAdvisor<'_> {
                 "another agent or another journal has this name now".into()
             }
             Some(known) if known.live => "the agent is live".into(),
-            Some(known) => format!("the agent has been silent for {}", ago(known.since_ms)),
+            Some(known) => format!("the agent has been unreachable for {}", ago(known.since_ms)),
             None => "the agent is not known any more".into(),
         };
         let ended = match (attempt.is_under_way(), attempt.gone) {
@@ -350,7 +350,7 @@ impl StepAdvisor<'_> {
             let effect = format!("agents of {region} take part again, if there are any");
             choices.push(Self::other(format!("baton region restore {region} {REASON}"), effect));
             if attempt.lapsed {
-                let effect = "the declaration then also covers the agent that has fallen silent since";
+                let effect = "the declaration then also covers the agent that has become unreachable since";
                 choices.push(Self::other(declare_lost, effect));
             }
         } else if !self.state.agents.has_live_in(region) {

@@ -87,17 +87,20 @@ impl State {
     /// The permit of a service in a few words.
     pub fn describe_lease(&self, name: &str) -> Option<String> {
         let lease = self.service(name)?.1.lease()?;
-        let Some(permit) = lease.permit() else { return Some("no permit yet".to_owned()) };
+        let Some(permit) = lease.permit() else { return Some("not granted yet".to_owned()) };
         let holder = &lease.regions()[permit.holder];
         let terms = match (permit.grant, lease.timer_ms()) {
             (Grant::Released, _) => "being removed".to_owned(),
             (Grant::Revoked, _) => format!("revoked from {holder}"),
-            _ if lease.health(permit.holder) == Ports::RunOut => format!("has run out in {holder}"),
+            _ if lease.health(permit.holder) == Ports::RunOut => format!("has expired in {holder}"),
             (_, Some(ms)) => format!("held by {holder}, for {} at a time", describe(ms)),
             (_, None) if let [other] = Vec::from_iter(permit.others().iter())[..] => {
-                format!("held by {holder}, untimed until {} can take over", lease.regions()[other])
+                format!(
+                    "held by {holder}, and does not expire until {} can take over",
+                    lease.regions()[other]
+                )
             }
-            (_, None) => format!("held by {holder}, untimed until another side can take over"),
+            (_, None) => format!("held by {holder}, and does not expire until another side can take over"),
         };
         let terms = if self.is_watched(name) { format!("not enforced; {terms}") } else { terms };
         let retained = lease.seen().keepers.iter().flatten().flat_map(|status| {
@@ -157,11 +160,11 @@ impl State {
                 Fault::Journal(error) => error,
                 _ => "read its log",
             };
-            (format!("the keeper in {region} cannot confirm a permit, so {name} cannot move: {why}"), on_host)
+            (format!("the keeper in {region} cannot confirm a lease, so {name} cannot move: {why}"), on_host)
         } else if let Coverage::Misses(address) = lease.coverage(side) {
             (
                 format!(
-                    "{name} also listens at {address} in {region}, which its keeper does not close, so a person would have to fence it"
+                    "{name} also listens at {address} in {region}, which its keeper does not protect, so a person would have to fence it"
                 ),
                 format!(
                     "on the host in {region}: restart the keeper with --protect {name}={}",
@@ -171,7 +174,7 @@ impl State {
         } else if let Coverage::Forwarded(address) = lease.coverage(side) {
             (
                 format!(
-                    "{} in {region} leads to a container or another port, which the keeper cannot close, so a person would have to fence {name}",
+                    "{} in {region} leads to a container or another port, which the keeper cannot protect, so a person would have to fence {name}",
                     format_port(&address)
                 ),
                 format!(
@@ -199,11 +202,12 @@ impl State {
         } else if self.is_being_moved(name) || self.services.is_managed(name) {
             return None;
         } else if is_active && matches!(health, Ports::Closed | Ports::Following) {
-            (format!("{name} is active in {region}, but has no permit there"), set)
+            (format!("{name} is active in {region}, but has no lease there"), set)
         } else if health == Ports::Closed && self.records().active(name).next().is_some() {
             let rebuild = self.plans_changing(name).into_iter().filter(|plan| self.only_rejoins(plan));
             let next = rebuild.map(|plan| format!("baton run start {plan}")).next();
-            let what = format!("{name} is closed in {region} until a step with `follows` has made it a copy");
+            let what =
+                format!("{name} is fenced in {region} until a step with `follows` has made it a replica");
             (what, next.unwrap_or_else(|| "baton plan list".to_owned()))
         } else if !status.is_listening {
             (

@@ -92,7 +92,10 @@ impl State {
             .filter_map(caveat_for)
             .min_by(|one, other| one.0.cmp(&other.0))?;
         let asks = utc(now.wall_ms.saturating_add_unsigned(caveat.until_ms - now.time_ms));
-        Some(format!("region {region} is silent, but {}: Baton waits, and asks at {asks}", caveat.reason))
+        Some(format!(
+            "region {region} is unreachable, but {}: Baton waits, and asks at {asks}",
+            caveat.reason
+        ))
     }
 
     /// The cluster time from which a region counts as silent. One with a live agent never does.

@@ -244,10 +244,10 @@ impl State {
                     .to_owned()
             }
             Activity::Active => match side.history.health {
-                Ports::Unheard => "its keeper is not heard, so its ports may be closed",
+                Ports::Unheard => "its keeper is not heard, so its ports may be fenced",
                 Ports::Down => "its keeper says that clients reach no server",
-                Ports::RunOut => "its lease has run out, so its ports are closed",
-                Ports::Closed | Ports::Following => "it has no permit",
+                Ports::RunOut => "its lease has expired, so its ports are fenced",
+                Ports::Closed | Ports::Following => "it has no lease",
                 _ => return None,
             }
             .to_owned(),

@@ -51,7 +51,7 @@ impl Survey {
             let worst_ms = copy.interval_ms() + lasts_ms + 2 * MARGIN_MS;
             if let Some(rpo_ms) = copy.dataset.objective_ms(&self.version.plan).filter(|ms| *ms < worst_ms) {
                 let what = format!(
-                    "a side that is cut off writes until its lease ends, so {} could lose {}, and the objective is {}",
+                    "a side that is cut off writes until its lease ends, so {} could lose {}, and the RPO is {}",
                     copy.dataset.about.name,
                     state.rules().describe_duration(worst_ms),
                     state.rules().describe_duration(rpo_ms)
@@ -77,7 +77,7 @@ fn risks(name: &str, lease: &Lease, site: &str, voters: &[Voter], takeover_ms: u
     let (mut all, lost) = (Vec::new(), voters.iter().filter(|voter| is_in_site(site, &voter.region)).count());
     if (voters.len() - lost) * 2 <= voters.len() {
         let what = format!(
-            "the loss of {site} would stop {name}, because its lease would lose both the standby and the majority of coordinators"
+            "the loss of {site} would stop {name}, because its lease would lose both the replica and the majority of coordinators"
         );
         all.push(Problem::new(what, "baton cluster status"));
     }
@@ -123,7 +123,7 @@ fn warnings(state: &State, name: &str, lease: &Lease) -> Vec<Problem> {
         let region = &status.keeper.region;
         status.retained.iter().map(format_port).map(move |port| {
             Problem::new(
-                format!("the keeper in {region} still closes {port} with {name}, because an earlier --protect named it"),
+                format!("the keeper in {region} still fences {port} with {name}, because an earlier --protect named it"),
                 format!("on the host in {region}: restart the keeper with --forget {name}={port}"),
             )
         })

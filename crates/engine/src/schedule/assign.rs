@@ -16,6 +16,7 @@ use crate::schedule::blocker::Blocker;
 use crate::schedule::doubt::must_probe_first;
 use crate::schedule::guard::verdict::Verdict;
 use crate::schedule::transition::Transition;
+use crate::wording::Term;
 
 impl Transition<'_> {
     /// Grants the step, or its undo, to an agent of its region.
@@ -53,7 +54,10 @@ impl Transition<'_> {
         }
         self.lock(index)?;
         if self.is_futile_stop(index, region) {
-            self.fail(index, format!("{region} does not answer, and its lease has run out"));
+            self.fail(
+                index,
+                format!("{region} does not answer, and its lease has {}", Term::Expired.text(self.rules)),
+            );
             return Ok(());
         }
         if let Err(reason) = self.require_room(index, 0) {

@@ -8,6 +8,7 @@ use crate::log::{AgentInstance, Event, Outcome, RunStatus, SYSTEM_OPERATOR};
 use crate::managed::{ManagedState, ProgressReport, SideState, Task};
 use crate::run::step::Status;
 use crate::schedule::transition::Transition;
+use crate::wording::Term;
 
 /// A failure is kept with this many of the step's last lines, and at most this many characters of them.
 const LAST_LINES: usize = 3;
@@ -124,7 +125,9 @@ impl Transition<'_> {
         }
         self.fail(
             index,
-            attempt.reason_text().unwrap_or_else(|| format!("{agent} began it, and fell silent")),
+            attempt.reason_text().unwrap_or_else(|| {
+                format!("{agent} began it, and {}", Term::BecameUnreachable.text(self.rules))
+            }),
         );
         if is_open {
             self.agents.hold(&attempt.instance, attempt.token, &self.run.id, index, self.at.index);

@@ -75,7 +75,7 @@ fn render<'a>(facts: &Facts<'a>, why: Why<'a>) -> Advice<'a> {
         Why::OldSnapshot => {
             let loss = service.promotion_loss_ms(primary).map_or(String::new(), duration::describe);
             let text = format!(
-                "It has restarted from a snapshot that may lack up to {loss} of writes. That is beyond the objective, and no replica has its data"
+                "It has restarted from a snapshot that may lack up to {loss} of writes. That is beyond the RPO, and no replica has its data"
             );
             Advice { needs_person: Some(true), ..advice(text, Next::AcceptLoss(service.name, primary)) }
         }
@@ -175,7 +175,7 @@ fn advise_despite<'a>(
 fn explain_fence(facts: &Facts<'_>, next: &Next<'_>) -> String {
     match next {
         Next::CheckKeeper(region) => format!(
-            ". The keeper in {region} is silent, and its host may still run. If the keeper cannot start, switch the host off, and record that"
+            ". The keeper in {region} is unreachable, and its host may still run. If the keeper cannot start, switch the host off, and record that"
         ),
         Next::DeclareOff(_, region) if facts.service.has_gap(region) => {
             format!(

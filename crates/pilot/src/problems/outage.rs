@@ -72,12 +72,12 @@ pub(crate) fn cause(facts: &Facts<'_>) -> String {
             )
         }
         _ if facts.moving().is_some_and(|task| task.from == task.side) => {
-            format!("{primary} runs as a standby")
+            format!("{primary} runs as a replica")
         }
         _ if facts.commits() == Some(Commits::Blocked) && !facts.has_lost_data() => {
-            format!("the commits in {primary} wait for a copy that is gone")
+            format!("the commits in {primary} wait for a replica that is gone")
         }
-        Ports::RunOut => format!("the lease of {primary} has run out"),
+        Ports::RunOut => format!("the lease of {primary} has expired"),
         Ports::Unwatched | Ports::Unheard
             if facts.has_data() && !service.has_keeper(primary) && service.role(primary).is_none() =>
         {
@@ -96,11 +96,11 @@ pub(crate) fn cause(facts: &Facts<'_>) -> String {
                 Some(keeper) if !keeper.is_listening => {
                     format!("the keeper in {primary} finds no server on a port that it protects")
                 }
-                _ => format!("the lease of {primary} has run out"),
+                _ => format!("the lease of {primary} has expired"),
             }
         }
         Ports::Closed | Ports::Following if facts.is(primary, Role::Primary) => {
-            format!("{primary} is closed")
+            format!("{primary} is fenced")
         }
         _ => describe(facts, primary),
     }
@@ -120,7 +120,7 @@ pub(super) fn no_primary(facts: &Facts<'_>) -> Concern {
     let next = match facts.regions().find(is_silent).filter(|_| facts.lacks_permit() && !facts.is_new()) {
         Some(silent) => {
             text += &format!(
-                ". {silent} may hold the permit, and have the newest data. Baton decides once its keeper answers. If that host is off, `baton service set {name} {silent} inactive --reason \"…\"` gives its data up"
+                ". {silent} may hold the lease, and have the newest data. Baton decides once its keeper answers. If that host is off, `baton service set {name} {silent} inactive --reason \"…\"` gives its data up"
             );
             Next::CheckKeeper(silent)
         }

@@ -31,7 +31,7 @@ pub(super) fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Concern> {
             (service.describe(region, Obstacle::NoAgent), service.remedy(region, Obstacle::NoAgent))
         }
         Some(Obstacle::NoFence) if facts.lacks_permit() => {
-            ("its keepers have no permit yet".to_owned(), show(facts))
+            ("its keepers have no lease yet".to_owned(), show(facts))
         }
         None if service.is_alias(region) => {
             (format!("it is the same instance as {}; correct the file", facts.primary), show(facts))
@@ -52,9 +52,9 @@ pub(super) fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Concern> {
             "the cluster needs three coordinators".to_owned(),
             Next::Command("baton host invite --coordinator".to_owned()),
         ),
-        None if !service.takes_clients(region) => (format!("{region} is still closed"), show(facts)),
+        None if !service.takes_clients(region) => (format!("{region} is still fenced"), show(facts)),
         None if !service.is_witness(region) => {
-            (format!("{} has not confirmed a lease that can run out", facts.primary), show(facts))
+            (format!("{} has not confirmed a lease that can expire", facts.primary), show(facts))
         }
         None => return None,
     };
@@ -98,7 +98,7 @@ pub(super) fn false_claim(facts: &Facts<'_>) -> Option<Concern> {
         return None;
     }
     let text = format!(
-        "{name} in {primary} says that its commits wait for a copy, but it has acknowledged a write that no copy had. \
+        "{name} in {primary} says that its commits wait for a replica, but it has acknowledged a write that no replica had. \
          So a failover can lose writes. Pause the service, let only its sides confirm commits, and resume it"
     );
     Some(concern(true, text, Next::Pause(name)))
@@ -157,18 +157,18 @@ pub(super) fn while_serving(facts: &Facts<'_>) -> Vec<Concern> {
         ));
     }
     if facts.commits() == Some(Commits::Alone) {
-        all.push(concern(false, format!("the commits of {name} wait for no copy"), show(facts)));
+        all.push(concern(false, format!("the commits of {name} wait for no replica"), show(facts)));
     }
     if facts.has_data() && facts.age_ms(primary) >= MAX_STILL_MS && !facts.has_shown_a_commit() {
         let text = format!(
-            "the `position` of {name} has never risen, so Baton would not notice that a copy lacks writes. Write something, or correct `status`"
+            "the `position` of {name} has never risen, so Baton would not notice that a replica lacks writes. Write something, or correct `status`"
         );
         all.push(concern(false, text, show(facts)));
     }
     all.extend(unattended(facts));
     if facts.is_flapping() {
         let text = format!(
-            "{name} has failed over three times in ten minutes. Until the first of them is ten minutes old, it moves only from a primary that is stopped, lost, closed or a standby"
+            "{name} has failed over three times in ten minutes. Until the first of them is ten minutes old, it moves only from a primary that is stopped, lost, fenced or a replica"
         );
         all.push(concern(!facts.has_flapped_before(), text, Next::ListMoves(name)));
     }

@@ -24,7 +24,7 @@ pub(super) fn fallback_fence(timeout_ms: Option<u64>) -> Action {
 /// The undo of a step with `revoke`. A person is asked only if the permit cannot be given back.
 pub(super) fn undo_of_revoke(work: &Work, fields: &Fields<'_>) -> Work {
     if let Some(field) = fields.get("undo") {
-        field.report_at_key("a step with `revoke` has no `undo`", "remove it: an undo gives the permit back");
+        field.report_at_key("a step with `revoke` has no `undo`", "remove it: an undo gives the lease back");
     }
     let instructions =
         Template::literal("no keeper opens the side; let clients reach it again, and resolve this step");

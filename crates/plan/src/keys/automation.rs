@@ -26,7 +26,7 @@ pub(crate) static TRIGGER_SPEC: Object = Object {
         required(
             "when",
             Shape::Object(&WHEN),
-            "What must happen: a region is silent or has returned, a side of a service is down or has returned, a signal arrives, or a probe holds.",
+            "What must happen: a region is unreachable or has returned, a side of a service is down or has returned, a signal arrives, or a probe holds.",
         ),
         required("then", Shape::Object(&THEN), "The plan that it starts."),
         key(
@@ -39,10 +39,10 @@ pub(crate) static TRIGGER_SPEC: Object = Object {
 
 pub(crate) static WHEN: Object = Object {
     name: "when",
-    doc: "What must happen: a region is silent or has returned, a signal arrives, or a probe holds.",
+    doc: "What must happen: a region is unreachable or has returned, a signal arrives, or a probe holds.",
     keys: &[
-        key("region", Region, "The region that must be silent, or have returned."),
-        key("silent", Duration, "How long the region must have been silent. Default: 10s."),
+        key("region", Region, "The region that must be unreachable, or have returned."),
+        key("silent", Duration, "How long the region must have been unreachable. Default: 10s."),
         key(
             "returned",
             Duration,
@@ -88,7 +88,7 @@ pub(crate) static THEN: Object = Object {
         key(
             "params",
             Values,
-            "Values of its parameters. `${signal.region}` is the signal's label `region`. The signal for a silent region has `region` and `since` (the start of the silence, in Unix seconds). The signal for a returned region has `region`.",
+            "Values of its parameters. `${signal.region}` is the signal's label `region`. The signal for an unreachable region has `region` and `since` (the start of the silence, in Unix seconds). The signal for a returned region has `region`.",
         ),
         key(
             "mode",
@@ -118,7 +118,7 @@ pub(crate) static HOLD: Object = Object {
         key(
             "unlessSilent",
             Text,
-            "It starts nothing while more than this share of the regions is silent, because the observers themselves may be cut off. Default: 50%.",
+            "It starts nothing while more than this share of the regions is unreachable, because the observers themselves may be cut off. Default: 50%.",
         ),
     ],
 };

@@ -119,7 +119,7 @@ pub(crate) static SPEC: Object = Object {
         key(
             "regionLoss",
             Shape::Object(&REGION_LOSS),
-            "When a region is considered silent, so that the run may isolate it without asking a person.",
+            "When a region is considered unreachable, so that the run may isolate it without asking a person.",
         ),
         key(
             "clock",
@@ -172,14 +172,14 @@ pub(crate) static OBJECTIVES: Object = Object {
 pub(super) const WITNESSES: Key = key(
     "witnesses",
     Whole(1, 100),
-    "How many machines in the region must be silent. By default, one coordinator or the agents of two machines must be. With fewer, Baton asks a person, because a single machine can fail on its own.",
+    "How many machines in the region must be unreachable. By default, one coordinator or the agents of two machines must be. With fewer, Baton asks a person, because a single machine can fail on its own.",
 );
 
 pub(crate) static REGION_LOSS: Object = Object {
     name: "regionLoss",
-    doc: "When a region is considered silent. Silence does not prove that nothing there can act any more; only a step with `isolates` does.",
+    doc: "When a region is considered unreachable. That does not prove that nothing there can act any more; only a step with `isolates` does.",
     keys: &[
-        required("after", Duration, "How long the region must have been silent."),
+        required("after", Duration, "How long the region must have been unreachable."),
         key(
             "agree",
             Whole(1, 100),

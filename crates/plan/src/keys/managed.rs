@@ -18,7 +18,7 @@ pub(crate) static SIDE: Object = Object {
         ),
         key("host", Text, "The address at which the other sides reach it. A service with data needs it."),
         key("with", Values, "Values that replace those of the service on this side."),
-        key("failover", Words(&["never"]), "With `never`, the side is only a copy, and never takes over."),
+        key("failover", Words(&["never"]), "With `never`, the side is only a replica, and never takes over."),
     ],
 };
 
@@ -87,12 +87,12 @@ pub(crate) static COMMANDS: Object = Object {
         key(
             "promote",
             ACTION,
-            "It makes a standby the primary, with a new lineage. A service with data needs it.",
+            "It makes a replica the primary, with a new lineage. A service with data needs it.",
         ),
         key(
             "follow",
             ACTION,
-            "It makes the side a copy of `$BATON_PRIMARY_HOST` from any state, or exits with 77 to keep commits of its own. A service with data needs it.",
+            "It makes the side a replica of `$BATON_PRIMARY_HOST` from any state, or exits with 77 to keep commits of its own. A service with data needs it.",
         ),
         key(
             "examine",
@@ -104,11 +104,11 @@ pub(crate) static COMMANDS: Object = Object {
             ACTION,
             "It writes the log after `$BATON_PARAM_RESCUE_FROM` into `$BATON_RESCUE_FILE`, also for a server that is down. `import` needs it.",
         ),
-        key("import", ACTION, "It gives a standby the log in `$BATON_RESCUE_FILE`. `export` needs it."),
+        key("import", ACTION, "It gives a replica the log in `$BATON_RESCUE_FILE`. `export` needs it."),
         key(
             "prepare",
             ACTION,
-            "It fails if a planned move must not begin. `baton ready` and drills call it too.",
+            "It fails if a switchover must not begin. `baton ready` and drills call it too.",
         ),
         key(
             "guard",

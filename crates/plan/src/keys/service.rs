@@ -51,7 +51,7 @@ pub(crate) static SERVICE_SPEC: Object = Object {
         key(
             "poolers",
             Shape::ListOf(&Shape::Or(&Shape::Text, &super::POOLER)),
-            "With `sides`: the PgBouncers in front of it. A planned move holds their clients, so that no transaction fails.",
+            "With `sides`: the PgBouncers in front of it. A switchover holds their clients, so that no transaction fails.",
         ),
         key("dns", Shape::Object(&super::MANAGED_NAME), "With `sides`: the name by which clients find it."),
         key(
@@ -90,7 +90,7 @@ pub(crate) static SERVICE_SPEC: Object = Object {
         key(
             "lease",
             Shape::Object(&SERVICE_LEASE),
-            "Lets keepers close the ports of the side that may not serve. It needs two regions and `atMost: 1`.",
+            "Lets keepers fence the ports of the side that may not serve. It needs two regions and `atMost: 1`.",
         ),
     ],
 };
@@ -104,7 +104,7 @@ pub(crate) static SERVICE_LIMITS: Object = Object {
             Whole(1, 64),
             "The most regions that may be active or unknown. One writer is `atMost: 1`.",
         ),
-        key("atLeast", Whole(1, 64), "The fewest regions that must be active and not silent."),
+        key("atLeast", Whole(1, 64), "The fewest regions that must be active and reachable."),
     ],
 };
 

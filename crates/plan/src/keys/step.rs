@@ -54,7 +54,7 @@ pub(crate) static STEP: Object = Object {
         key(
             "follows",
             Or(&Name, &SERVICE_CHANGE),
-            "The service whose side in the step's region is a copy of the active one afterwards. Its keeper then opens it for reading.",
+            "The service whose side in the step's region is a replica of the active one afterwards. Its keeper then opens it for reading.",
         ),
         COMMAND,
         HTTP_KEY,

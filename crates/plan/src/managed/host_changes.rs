@@ -29,7 +29,7 @@ impl Managed {
     fn first_changes(&self) -> Vec<String> {
         let ports = self.sides.iter().map(|side| format!("{} in {}", side.value("port"), side.region));
         let lease = format!(
-            "each keeper adds an nftables table for its port ({}). That closes a primary whose lease runs out, and each server after a boot until Baton has seen it",
+            "each keeper adds an nftables table for its port ({}). That fences a primary whose lease expires, and each server after a boot until Baton has seen it",
             Vec::from_iter(ports).join(", ")
         );
         let guard = self.guard.as_ref().map(|_| {

@@ -35,7 +35,7 @@ pub(crate) struct MoveArgs {
     /// Move them back to the `active` of their files
     #[arg(long, group = "direction", conflicts_with_all = ["from", "to"])]
     home: bool,
-    /// How the old side is treated [default: graceful, unless it is down or silent]
+    /// How the old side is treated [default: graceful, unless it is down or unreachable]
     #[arg(long, value_parser = ["graceful", "ungraceful"])]
     mode: Option<String>,
     /// Make that region the primary of a managed service, whatever writes it lacks

@@ -119,7 +119,7 @@ impl Decision {
                 (format!("Confirm that {region} is off"), "Another side can then take over.".to_owned())
             }
             Decision::Discard(region) => {
-                (format!("Discard the commits of {region}"), format!("{region} becomes a copy again."))
+                (format!("Discard the commits of {region}"), format!("{region} becomes a replica again."))
             }
             Decision::Pause => (
                 "Pause".to_owned(),

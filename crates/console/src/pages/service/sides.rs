@@ -33,7 +33,7 @@ pub(super) fn render(service: &Service) -> Part {
 fn render_link(side: &ServiceSide) -> Markup {
     html! {
         p.arrow.broken[!side.follows] {
-            @if side.follows { "replicates to" } @else if side.open.is_some() { "no replication" } @else { "standby" }
+            @if side.follows { "replicates to" } @else if side.open.is_some() { "no replication" } @else { "spare" }
         }
     }
 }
@@ -66,7 +66,7 @@ fn render_facts(side: &ServiceSide) -> Markup {
         @if let Some(host) = &side.host { dt { "Address" } dd { (host) @if let Some(port) = side.port { ":" (port) } } }
         @match side.share {
             Some(share) => { dt { "Share" } dd { progress max="100" value=(share) aria-label="Share" {} " " (share) "\u{a0}%" } },
-            None => { dt { "Server" } dd { (side.role) } },
+            None => { dt { "Server" } dd { (baton_report::services::usual_word(&side.role)) } },
         }
         @if let Some(person) = &side.drained_by { dt { "Drained by" } dd { (person) } }
         @if !side.primary && side.open.is_some() { dt { "Would lose" } dd { (data_loss(side.loss_ms)) } }
@@ -93,9 +93,9 @@ mod tests {
     fn a_lease_that_has_run_out_is_not_shown_as_renewed() {
         let mut lease = ServiceLease::default();
         (lease.holder, lease.lasts_ms) = (Some("east".into()), Some(5000));
-        lease.summary = "has run out in east".into();
+        lease.summary = "has expired in east".into();
         let text = render_lease(&lease, "east").into_string();
-        assert!(text.contains("has run out") && !text.contains("at a time"), "{text}");
+        assert!(text.contains("has expired") && !text.contains("at a time"), "{text}");
     }
 
     #[test]

@@ -30,7 +30,7 @@ pub(super) enum Replication {
 
 /// The primary does not send its log. Another login may help.
 #[derive(Debug, thiserror::Error)]
-#[error("the copy cannot receive: {0}")]
+#[error("the replica cannot receive: {0}")]
 struct Rejected(String);
 
 /// Restarts a channel that already leads to the primary. That keeps the relay log, and disturbs no backup. `false` if it is not enough.
@@ -120,7 +120,7 @@ fn await_replication(Pair { own, primary, .. }: &mut Pair<'_>) -> Result<Replica
             (_, Thread::Failed { code, text, .. })
                 if NO_ROOM.contains(&code) || is_disk_full(&state.data)? =>
             {
-                bail!("the copy has no room: {text}")
+                bail!("the replica has no room: {text}")
             }
             (_, Thread::Failed { code, text, .. }) => return Ok(Replication::NeedsClone { code, text }),
             (Thread::Failed { code, text, .. }, _) if LOG_IS_GONE.contains(&code) => {
@@ -133,7 +133,7 @@ fn await_replication(Pair { own, primary, .. }: &mut Pair<'_>) -> Result<Replica
             (Thread::Running, Thread::Running) => connected = Instant::now(),
             _ => ensure!(
                 connected.elapsed() < CONNECT_PATIENCE,
-                "the replication of the copy does not start; read its error log"
+                "replication does not start; read its error log"
             ),
         }
         progress.report(applied, CATCHING_UP);

@@ -155,7 +155,7 @@ impl Surplus {
             Verdict::Replace => {}
             Verdict::Save => self.save(pair, &format!("{name}-{}", late::now_ms()))?,
             Verdict::Ask(reason) => return Err(own_commits(reason)),
-            Verdict::Refuse(reason) => bail!("this side cannot get a new copy: {reason}"),
+            Verdict::Refuse(reason) => bail!("this side cannot be cloned: {reason}"),
         }
         Ok(Saved(()))
     }

@@ -104,7 +104,7 @@ impl Transfer<'_> {
             );
             ensure!(
                 free > needed,
-                "the copy needs {needed} MiB in {}, and {free} are free; make room, or give the service with: {{delete: first}}",
+                "the base backup needs {needed} MiB in {}, and {free} are free; make room, or give the service with: {{delete: first}}",
                 directory.path.display()
             );
         }
@@ -115,7 +115,7 @@ impl Transfer<'_> {
             match self.restore_backup(flags) {
                 Ok(()) => return Ok(()),
                 Err(error) => eprintln!(
-                    "warning: the copy comes from the primary, because the backup is of no use: {error:#}"
+                    "warning: the data comes from the primary, because the backup is of no use: {error:#}"
                 ),
             }
             self.rebuild.make_room()?;
@@ -126,7 +126,7 @@ impl Transfer<'_> {
         }
         copied.with_context(|| {
             format!(
-                "the copy of {} has failed, and the log of that server may say why",
+                "the base backup of {} has failed, and the log of that server may say why",
                 self.primary.session.address
             )
         })

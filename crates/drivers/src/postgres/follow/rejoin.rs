@@ -146,7 +146,7 @@ mod tests {
                 (Copy, Some(0)),
             ),
             ("a copy of the earlier primary", server(Recovering, old, Some(4)), false, (Follow, None)),
-            ("such a copy that is ahead", server(Recovering, old, Some(6)), false, (Rewind, Some(5))),
+            ("such a replica that is ahead", server(Recovering, old, Some(6)), false, (Rewind, Some(5))),
             ("a copy that was stopped", server(ShutDownStandby, same, Some(9)), false, (Follow, None)),
             (
                 "a copy of a primary that has lost data",
@@ -155,12 +155,17 @@ mod tests {
                 (Copy, Some(0)),
             ),
             (
-                "a copy that is ahead of its primary",
+                "a replica that is ahead of its primary",
                 server(ShutDownStandby, same, Some(10)),
                 false,
                 (Copy, Some(0)),
             ),
-            ("a copy that has started as a primary", server(ShutDown, same, Some(8)), false, (Copy, Some(0))),
+            (
+                "a replica that has started as a primary",
+                server(ShutDown, same, Some(8)),
+                false,
+                (Copy, Some(0)),
+            ),
             ("a copy whose log is damaged", server(Recovering, old, None), false, (Copy, Some(5))),
             (
                 "another promotion to the same timeline",
@@ -192,7 +197,7 @@ mod tests {
             ("a log that cannot be read", server(InProduction, old, None), usual, (Copy, Some(0), late)),
             ("a person's consent", server(ShutDown, old, Some(6)), accepted, (Rewind, Some(5), Proof::None)),
             (
-                "a copy that has run as a primary",
+                "a replica that has run as a primary",
                 server(ShutDown, same, Some(8)),
                 usual,
                 (Copy, Some(0), Proof::Consent),
@@ -216,7 +221,7 @@ mod tests {
                 (Copy, Some(5), Proof::None),
             ),
             (
-                "a copy that has never started",
+                "a replica that has never started",
                 server(InProduction, old, Some(6)),
                 new,
                 (Copy, None, Proof::None),

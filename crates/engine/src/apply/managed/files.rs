@@ -15,6 +15,7 @@ use crate::run::intent::changed_services;
 use crate::run::state::Run;
 use crate::services::managed::ManagedService;
 use crate::state::State;
+use crate::wording::Term;
 
 fn belongs(plan: &str, service: &str, advice: &str) -> Rejection {
     Rejection::Refused(format!("plan `{plan}` belongs to the managed service `{service}`; {advice}"))
@@ -58,8 +59,9 @@ fn require_last_copy(service: &ManagedService<'_>, new: &Managed) -> Result<(), 
                 && !new.sides.iter().any(|side| is_usable(&side) || is_new(side)) =>
         {
             Err(Rejection::Refused(format!(
-                "the file removes {region}, and leaves `{}` no copy that could take over; wait until another one follows, or run `baton service pause {0}` first",
-                service.name
+                "the file removes {region}, and leaves `{}` no {} that could take over; wait until another one follows, or run `baton service pause {0}` first",
+                service.name,
+                Term::Replica.text(service.rules)
             )))
         }
         _ => Ok(()),

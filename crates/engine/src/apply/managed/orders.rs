@@ -15,6 +15,7 @@ use crate::run::state::{Heading, Run};
 use crate::services::managed::ManagedService;
 use crate::state::State;
 use crate::triggers::message::NotificationMessage;
+use crate::wording::Term;
 
 impl State {
     /// A managed service at this time, which is not before the last entry.
@@ -130,8 +131,9 @@ impl State {
             Order::Open(region)
                 if self.managed_move(name).is_none() && self.reconciliation.unconfirmed.is_none() =>
             {
-                let change = opening(&service, region)
-                    .ok_or_else(|| Rejection::Refused(format!("{region} must stay closed")))?;
+                let change = opening(&service, region).ok_or_else(|| {
+                    Rejection::Refused(format!("{region} must stay {}", Term::Fenced.text(self.rules())))
+                })?;
                 self.services.change_lease(at, (name, region), change);
             }
             Order::Run(job, region) if !is_stopped => {

@@ -6,6 +6,7 @@ use crate::log::{Mode, Moment, Rejection, Request};
 use crate::managed::{Next, Phase, Restart, RestartEnd, RestartStep, Task, Topology, Turn};
 use crate::services::managed::ManagedService;
 use crate::state::State;
+use crate::wording::Term;
 
 impl State {
     /// The other managed services with a side on the host of this side.
@@ -90,8 +91,10 @@ impl State {
         } else if successors < 2 {
             "no other side may take over; pause it, and restart its servers yourself".to_owned()
         } else if successors == 2 && !file.may_commit_alone() {
-            "`commit-alone: false` would let its commits wait for the only copy; remove that, or add a side"
-                .to_owned()
+            format!(
+                "`commit-alone: false` would let its commits wait for the only {}; remove that, or add a side",
+                Term::Replica.text(self.rules())
+            )
         } else {
             return None;
         })

@@ -11,6 +11,7 @@ use crate::services::managed::Arrival;
 use crate::services::state::{Outage, OutageKind};
 use crate::state::State;
 use crate::triggers::message::NotificationMessage;
+use crate::wording::Term;
 
 impl State {
     /// Calls a person for each of these services that has not served for too long.
@@ -98,7 +99,7 @@ impl State {
                 .zip(self.service(name))
                 .is_some_and(|(side, (service, _))| self.regions().awaits_check(service, &one.region, side));
             match (one.reason, failure) {
-                _ if one.is_silent => format!("{} is silent", one.region),
+                _ if one.is_silent => format!("{} is {}", one.region, Term::Unreachable.text(self.rules())),
                 (Some(reason), _) => format!("{} is {} ({reason})", one.region, one.state),
                 (None, Some(why)) => format!("its check in {} gives no answer ({why})", one.region),
                 (None, None) if awaits_check => format!("{} has not been checked again", one.region),

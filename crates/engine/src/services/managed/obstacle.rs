@@ -2,6 +2,7 @@
 
 use super::ManagedService;
 use crate::managed::{Acceptance, Next, Role};
+use crate::wording::Term;
 
 /// Why a side cannot become the primary now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -87,8 +88,9 @@ impl<'a> ManagedService<'a> {
             (Obstacle::Loss(Some(ms)), _) => {
                 let rpo = self.rules.describe_duration(self.file.rpo_ms.unwrap_or(0));
                 format!(
-                    "{region} would lose up to {} of writes, and the objective is {rpo}",
-                    self.rules.describe_duration(ms.next_multiple_of(100))
+                    "{region} would lose up to {} of writes, and the {} is {rpo}",
+                    self.rules.describe_duration(ms.next_multiple_of(100)),
+                    Term::Rpo.text(self.rules)
                 )
             }
             (Obstacle::NoFence, _) => {

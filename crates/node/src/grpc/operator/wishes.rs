@@ -105,7 +105,7 @@ impl OperatorService {
         let heard =
             keepers::await_reports(term, name, |state| Vec::from_iter(timed_holder(state, name))).await;
         heard.map_err(|holder| Status::aborted(format!(
-"{name} was not {change}, because the keeper of its primary in {holder} does not answer, and its lease is about to run out; see `baton status`, and try again"
+"{name} was not {change}, because the keeper of its primary in {holder} does not answer, and its lease is about to expire; see `baton status`, and try again"
 )))
     }
 }
@@ -127,5 +127,5 @@ fn pending_pause(state: &State, name: &str) -> Option<String> {
     let is_safe = permit.grant == Grant::Revoked
         || permit.grant == Grant::Untimed && lease.has_confirmed(permit.holder);
     let holder = &lease.regions()[permit.holder];
-    (!is_safe).then(|| format!("the keeper in {holder} has not confirmed that its lease no longer runs out"))
+    (!is_safe).then(|| format!("the keeper in {holder} has not confirmed that its lease no longer expires"))
 }

@@ -90,7 +90,7 @@ fn describe_automation(automation: &Automation) -> (String, String) {
             let when = match &trigger.when {
                 When::Region { region, silent_ms, agree, .. } => {
                     format!(
-                        "region {region} is silent for {}, as seen from {agree} other regions",
+                        "region {region} is unreachable for {}, as seen from {agree} other regions",
                         format(*silent_ms)
                     )
                 }

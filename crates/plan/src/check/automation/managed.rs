@@ -227,7 +227,7 @@ fn protection(
         let field = objectives.or(fields.get("every")).or(fields.get("lease"))?;
         let (least, rpo) = (format(least_ms), format(rpo_ms));
         let message =
-            format!("a failover can lose {least} with this `lease` and `every`, and the objective is {rpo}");
+            format!("a failover can lose {least} with this `lease` and `every`, and the RPO is {rpo}");
         return field.refuse(
             message,
             format!("write `objectives: {{rpo: {least}}}`, or `synchronous: true` under `with`"),

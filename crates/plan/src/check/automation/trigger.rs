@@ -85,7 +85,7 @@ fn read_when(field: Field<'_>, plan: Option<Plan>) -> Option<When> {
             Some(When::Probe { from: from.unwrap_or_default(), agree: agree?, plan: Box::new(plan?) })
         }
         _ => {
-            let message = "a trigger waits for one thing: a region that is silent or has returned, a signal, or a probe";
+            let message = "a trigger waits for one thing: a region that is unreachable or has returned, a signal, or a probe";
             let help = "write `{region: east, silent: 10s}`, `{region: east, returned: 30s}`, `{signal: {alertname: EastDown}}` or `{probe: {command: …}, \
                         from: [west, north], for: 5s}`";
             field.refuse(message, help)
@@ -211,7 +211,7 @@ fn signal_value(field: Field<'_>, when: Option<&When>) -> Option<SignalValue> {
         }
         (Some(When::Region { .. }), Some(label), _) => {
             let help = "there are `region` and `since`, the seconds since 1970 at which the silence began";
-            field.refuse(format!("a silent region has no label `{label}`"), help)
+            field.refuse(format!("an unreachable region has no label `{label}`"), help)
         }
         (Some(When::Returned { .. }), _, Some(label)) => {
             field.refuse(format!("the return of a region has no label `{label}`"), "there is `region`")
