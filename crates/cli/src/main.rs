@@ -42,6 +42,8 @@ mod plans;
 mod practice;
 mod prediction;
 mod process;
+#[cfg(test)]
+mod reference;
 mod render;
 mod report;
 

@@ -1,8 +1,11 @@
 //! The dashboard follows the table of metrics in the manual.
 
-use std::path::Path;
+#[path = "../generated.rs"]
+mod generated;
 
 use serde_json::json;
+
+use self::generated::{assert_current, project};
 
 /// `baton_disk_free_bytes` as people say it: Disk free.
 fn title(metric: &str) -> String {
@@ -18,11 +21,11 @@ fn title(metric: &str) -> String {
     format!("{}{}", title[..1].to_uppercase(), &title[1..])
 }
 
-/// A dashboard for Grafana with one panel for each metric in `monitoring.md`, in the order of its table.
+/// A dashboard for Grafana with one panel for each metric in `metrics.md`, in the order of its table.
 #[test]
 fn the_dashboard_shows_every_metric() {
-    let project = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let docs = std::fs::read_to_string(project.join("cluster/docs/operate/monitoring.md")).expect("the page");
+    let docs =
+        std::fs::read_to_string(project().join("cluster/docs/reference/metrics.md")).expect("the page");
     let rows = docs.lines().filter_map(|line| line.strip_prefix("| `baton_")?.strip_suffix(" |"));
     let rows: Vec<_> = rows.filter_map(|row| row.split_once("` | ")).collect();
     assert!(rows.len() > 15, "the table of metrics is read: {rows:?}");
@@ -56,7 +59,7 @@ fn the_dashboard_shows_every_metric() {
         let legend: Vec<_> = by.split(',').map(|label| format!("{{{{{label}}}}}")).collect();
         json!({
             "id": at + 1, "type": "timeseries", "title": title(&name),
-            "description": format!("{name}: {}", meaning.split("; see [").next().unwrap_or_default()),
+            "description": format!("{name}: {meaning}"),
             "gridPos": {"x": at % 3 * 8, "y": at / 3 * 7, "w": 8, "h": 7},
             "datasource": {"type": "prometheus", "uid": "${source}"},
             "fieldConfig": {"defaults": {"unit": unit}, "overrides": []},
@@ -74,13 +77,5 @@ fn the_dashboard_shows_every_metric() {
         "panels": panels.collect::<Vec<_>>()
     });
     let written = serde_json::to_string_pretty(&dashboard).expect("JSON") + "\n";
-    let path = project.join("cluster/monitoring/dashboard.json");
-    if std::env::var_os("UPDATE").is_some() {
-        std::fs::write(&path, &written).expect("the dashboard");
-    }
-    let there = std::fs::read_to_string(&path).unwrap_or_default();
-    assert!(
-        there == written,
-        "write the dashboard again with: UPDATE=1 cargo test -p baton-cli --test dashboard"
-    );
+    assert_current("cluster/monitoring/dashboard.json", &written);
 }

@@ -23,13 +23,25 @@ const EXAMPLES: &str = "cluster/docs/plans/examples.md";
 
 /// Page, beginning of the block, and why it is not run.
 const NOT_RUN: [(&str, &str, &str); 8] = [
-    ("cluster/docs/operate/apply.md", "baton plan check", "needs a repository; command_line.rs runs it on the kits"),
+    (
+        "cluster/docs/operate/apply.md",
+        "baton plan check",
+        "needs a repository; command_line.rs runs it on the kits",
+    ),
     ("README.md", "cargo run", "would run the demo and all tests within a test"),
-    ("cluster/docs/plans/drills.md", "baton drill", "has a limit for time; cluster/drills.rs runs it without one"),
+    (
+        "cluster/docs/plans/drills.md",
+        "baton drill",
+        "has a limit for time; cluster/drills.rs runs it without one",
+    ),
     ("cluster/docs/plans/drills.md", "baton plan", "needs a plan that these pages do not register"),
-    ("cluster/docs/operate/members.md", "baton agent remove", "the agent is live, and the next pages need it"),
+    (
+        "cluster/docs/operate/members.md",
+        "baton agent remove",
+        "the agent is live, and the next pages need it",
+    ),
     ("cluster/docs/on-call/outage.md", "baton service", "needs a managed database in each kind of trouble"),
-    ("cluster/docs/start/take-charge.md", "baton ready", "needs a managed database"),
+    ("README.md", "cargo install", "would build the program again"),
     (FIRST_PLAN, "cargo build", "cargo has built the binary already"),
 ];
 
@@ -89,7 +101,7 @@ fn operating_a_cluster() {
     let mut reader = Reader::new();
     reader.follow_section("cluster/docs/operate/by-hand.md", "Start a cluster");
     reader.follow("cluster/docs/operate/members.md");
-    reader.follow("cluster/docs/start/take-charge.md");
+    reader.follow("cluster/docs/operate/topology.md");
     reader.follow("cluster/docs/plans/lost-regions.md");
     reader.follow("cluster/docs/plans/drills.md");
     for heading in ["Delete old runs", "Back up", "Restore"] {
@@ -133,7 +145,8 @@ fn regions_leave_and_return_behind_haproxy() {
 #[test]
 fn the_unit_lets_a_coordinator_write_to_the_documented_folder_of_its_certificates() {
     let read = |page: &str| fs::read_to_string(project().join(page)).expect("a file of the project");
-    let (page, unit) = (read("cluster/docs/operate/security.md"), read("cluster/systemd/baton-server.service"));
+    let (page, unit) =
+        (read("cluster/docs/operate/security.md"), read("cluster/systemd/baton-server.service"));
     let folder = Path::new(word_after(&page, "--certs").expect("a folder"));
     let mut writable = unit.lines().filter_map(|line| line.strip_prefix("ReadWritePaths=-"));
     assert!(writable.any(|path| folder.starts_with(path)), "{}", folder.display());

@@ -1,6 +1,8 @@
 //! Tests with real coordinators and agents on loopback ports, which are killed, frozen, wiped and restarted. Witness
 //! files count the effects of steps.
 
+#[path = "../../generated.rs"]
+mod generated;
 #[path = "../../../skip.rs"]
 mod skip;
 mod support;

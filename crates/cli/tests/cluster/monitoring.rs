@@ -1,10 +1,10 @@
 //! What coordinators and agents tell monitoring.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Read, Write};
 use std::net::TcpStream;
-use std::path::Path;
 
+use crate::generated::{assert_current, project};
 use crate::support::{Cluster, SHORT_LEASES};
 
 /// The status and the text of an answer; none while nobody listens.
@@ -29,8 +29,7 @@ fn metric_names(text: &str) -> BTreeSet<&str> {
 }
 
 fn file(name: &str) -> String {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../cluster").join(name);
-    std::fs::read_to_string(path).expect("a file of the project")
+    std::fs::read_to_string(project().join("cluster").join(name)).expect("a file of the project")
 }
 
 #[test]
@@ -64,12 +63,30 @@ fn metrics_follow_the_cluster_and_have_the_names_in_docs_and_alerts() {
         metrics(&server).contains("\nbaton_certificate_expiry")
     });
     let told = [metrics(&server), metrics(&agent)].concat();
-    let told = metric_names(&told);
-    for name in ["docs/operate/monitoring.md", "monitoring/alerts.yaml"] {
-        let text = file(name);
-        let unknown: Vec<_> = metric_names(&text).difference(&told).copied().collect();
-        assert_eq!(unknown, Vec::<&str>::new(), "{name}");
+    let alerts = file("monitoring/alerts.yaml");
+    assert_eq!(Vec::from_iter(metric_names(&alerts).difference(&metric_names(&told))), Vec::<&&str>::new());
+    assert_current("cluster/docs/reference/metrics.md", &describe_metrics(&told));
+}
+
+/// The reference, with the help text of each metric. The page itself keeps the order and the labels, because a metric
+/// without values shows no labels.
+fn describe_metrics(told: &str) -> String {
+    let helps = told.lines().filter_map(|line| line.strip_prefix("# HELP ")?.split_once(' '));
+    let mut helps = BTreeMap::from_iter(helps.map(|(name, help)| {
+        let unit = if told.contains(&format!("# TYPE {name} counter")) { "_total" } else { "" };
+        (format!("{name}{unit}"), help.trim_end_matches('.'))
+    }));
+    let old = file("docs/reference/metrics.md");
+    let mut page = "# Metrics\n\nThe meanings on this page are generated from the program. \
+                    [Monitoring](../operate/monitoring.md) says how to collect these metrics.\n\n\
+                    | Metric | Meaning |\n|---|---|\n"
+        .to_owned();
+    for metric in old.lines().filter_map(|line| line.strip_prefix("| `")?.split('`').next()) {
+        let help = metric.split('{').next().and_then(|name| helps.remove(name));
+        page += &format!("| `{metric}` | {} |\n", help.unwrap_or_else(|| panic!("{metric} does not exist")));
     }
+    page.extend(helps.iter().map(|(name, help)| format!("| `{name}` | {help} |\n")));
+    page
 }
 
 #[test]
