@@ -24,6 +24,7 @@ jobs:
       - name: Check that the tag is the program's version
         run: test "$(target/dist/baton --version | head -n 1)" = "baton ${GITHUB_REF_NAME#v}"
       - run: sudo apt-get update && sudo apt-get install --yes lintian podman
+      - run: cargo install --locked mdbook@0.5.2 mdbook-mermaid@0.17.0
       - run: scripts/package --binary target/dist/baton --out packages
         env:
           MAINTAINER: The Baton authors <${{ github.repository_owner }}@users.noreply.github.com>

@@ -64,7 +64,7 @@ def run_agent_as_root(host: Host) -> None:
 
 def require_keeper(host: Host, unit: str, service: str) -> None:
     """Installs the lines of the manual that keep a server from starting without its keeper."""
-    lines = host.do(f"sed -n '/\\[Unit]/,/ExecStartPre/s/^ *//p' {MANUAL}/concepts/leases.md")
+    lines = host.do(f"sed -n '/\\[Unit]/,/ExecStartPre/s/^ *//p' {MANUAL}/plans/leases.md")
     host.write(f"/etc/systemd/system/{unit}.service.d/keeper.conf", lines.replace("shop", service) + "\n")
     host.do("systemctl daemon-reload")
 
