@@ -16,13 +16,13 @@ from lab.world import ROOT, World, inside, write_file
 from trials.trial import Group, Suite
 from trials.watch import await_serving, report
 
-group: Group[Baton[Any]] = Group("modes", [], lambda world, kind: Baton(kind, world))
+group: Group[Baton[Any]] = Group("modes", [], lambda world, kind, is_synchronous=False: Baton(kind, world, is_synchronous=is_synchronous))
 KINDS = {"postgres": (Postgres, tuple(postgres.NEEDS)), "redis": (Redis, tuple(redis.NEEDS))}
 
 
 def apply(pair: Baton[Any], mode: str) -> None:
     servers = list(pair.databases.values())
-    spec = servers[0].service(servers, False) | {"failover": mode}
+    spec = servers[0].service(servers, pair.is_synchronous) | {"failover": mode}
     file = json.dumps({"apiVersion": "baton/v1", "kind": "Service", "metadata": {"name": "shop"}, "spec": spec})
     wait_for(f"the file with {mode}", lambda: pair.cluster.baton("apply", "-", text=file))
 
@@ -74,8 +74,53 @@ for direction, goal in (("down", "watch"), ("up", "automatic")):
             group.add(f"{direction}-{victim}-{moment}", partial(interrupt, goal, strike, delay), Postgres, needs=tuple(postgres.NEEDS))
 
 
-def end_keeper(world: World, region: str, how: signal.Signals) -> None:
-    process = world.processes["keeper", region]
+@group.trial(Postgres, needs=tuple(postgres.NEEDS))
+def old_primary_returns(pair: Baton[Any]) -> None:
+    """Its keeper has missed the change of mode, and its server starts as a primary."""
+    since = time.monotonic()
+    pair.world.power_off("east")
+    wait_for("a failover", lambda: pair.client.side() == "west")
+    pair.cluster.retry("service", "set", "shop", "east", "inactive", "--reason", "off")
+    apply(pair, "watch")
+    wait_for("the mode", lambda: pair.cluster.json("service", "show", "shop")["failover"] == "watch")
+    pair.world.power_on("east")
+    for role in ("coordinator", "keeper", "agent"):
+        pair.start(role, "east")
+    wait_for("a stopped server", lambda: any(side["role"] == "stopped" for side in pair.cluster.json("service", "show", "shop")["sides"]))
+    pair.client.await_writes(100)
+    pair.start("database", "east")
+    pair.cluster.await_problem("shop", "has two primaries")
+    pair.client.await_writes(100)
+    assert not pair.late_writes("east", since)
+
+
+@group.trial(Redis, needs=tuple(redis.NEEDS))
+def repeated_apply(pair: Baton[Any]) -> None:
+    """A second `apply` must not skip the server whose agent is away."""
+    pair.kill("agent", "east")
+    apply(pair, "watch")
+    pair.cluster.await_problem("shop", "apply the file again")
+    apply(pair, "watch")
+    pair.start("agent", "east")
+    await_mode(pair, "watch")
+    pair.databases["east"].by_hand("stop")
+    pair.databases["east"].launch()
+    pair.client.await_writes(100)
+
+
+@group.trial(Postgres, True, needs=tuple(postgres.NEEDS))
+def synchronous_without_replica(pair: Baton[Any]) -> None:
+    """The primary still lists the dead replica when Baton restores its settings."""
+    pair.world.power_off("west")
+    wait_for("commits without a replica", lambda: not pair.databases["east"].sql("SHOW synchronous_standby_names"))
+    apply(pair, "watch")
+    pair.cluster.retry("service", "set", "shop", "west", "inactive", "--reason", "off")
+    wait_for("the mode", lambda: pair.cluster.json("service", "show", "shop")["failover"] == "watch")
+    pair.client.await_writes(100)
+
+
+def end_process(world: World, role: str, region: str, how: signal.Signals) -> None:
+    process = world.processes[role, region]
     process.send_signal(how)
     process.wait()
 
@@ -87,7 +132,7 @@ def lease(pair: Baton[Any]) -> Any:
 @group.trial(Redis, suite=Suite.CI, needs=tuple(redis.NEEDS))
 def stopped_keeper(pair: Baton[Any]) -> None:
     world, errors = pair.world, len(pair.client.errors)
-    end_keeper(world, "east", signal.SIGTERM)
+    end_process(world, "keeper", "east", signal.SIGTERM)
     assert not lease(pair)["lasts_ms"]
     pair.cluster.await_problem("shop", "so a failover needs a person")
     wait_for("a page", pair.has_paged)
@@ -95,14 +140,14 @@ def stopped_keeper(pair: Baton[Any]) -> None:
     await_serving(pair.cluster)
 
     permit = lease(pair)["permit"]
-    end_keeper(world, "east", signal.SIGHUP)
+    end_process(world, "keeper", "east", signal.SIGHUP)
     pair.start("keeper", "east")
     assert lease(pair)["permit"] == permit and len(pair.client.errors) == errors, pair.client.errors
 
     for region in pair.layout.coordinators:
         world.kill("coordinator", region)
-    end_keeper(world, "east", signal.SIGTERM)
-    assert "the ports [6379] close in" in (ROOT / "keeper-east.log").read_text()
+    end_process(world, "keeper", "east", signal.SIGTERM)
+    assert "the ports [6379] are fenced in" in (ROOT / "keeper-east.log").read_text()
 
 
 @group.trial(Redis, needs=tuple(redis.NEEDS))

@@ -146,6 +146,34 @@ def sentinel(world: World) -> None:
     assert any(one["has_two_primaries"] and one["action"] == "close" for one in report(cluster)["episodes"])
 
 
+@group.trial(suite=Suite.CI, needs=tuple(redis.NEEDS))
+def verdicts(world: World) -> None:
+    """Only what Baton would have shortened is help, and only what it would not is harm."""
+    pair = Sentinel(world, PAIR, down_after_ms=300_000, settings=redis.DURABLE)
+    servers = list(pair.databases.values())
+    cluster = watch(world, servers[0].service(servers))
+    cluster.baton("service", "pause", "shop")
+    cluster.baton("service", "resume", "shop")
+    await_serving(cluster)
+    assert not report(cluster)["episodes"]
+    cluster.lead_from("north")
+    world.cut("east")
+    wait_for("an outage that Baton would have shortened", lambda: any(one["would_be_shorter"] for one in report(cluster)["outages"]))
+    world.heal("east")
+    wait_for("its end", lambda: any(one["outcome"] == "recovered" for one in report(cluster)["episodes"]))
+    assert not report(cluster)["needless_fences"]
+
+    await_serving(cluster)
+    cluster.baton("automation", "off", "--reason", "leases still expire")
+    world.kill("keeper", "east")
+    wait_for("a fence", lambda: any(one["fenced_at"] and not one["ended_at"] for one in report(cluster)["episodes"]))
+    world.spawn("keeper", "east")
+    wait_for("the advice", lambda: "is too short" in " ".join(report(cluster)["to_fix"]))
+    for words in ("ready --strict", "service move --from east"):
+        done = attempt(*cluster.command, *words.split())
+        assert done.returncode and "only watches" in done.stdout + done.stderr, done
+
+
 def require_limits(cluster: Cluster, spec: Json, finding: str, lack: str) -> None:
     """With the least privileges, Baton names what it cannot see, and does not take charge."""
     found = report(cluster)

@@ -94,8 +94,7 @@ pub(crate) fn of_rival(program: &str, remedy: &str) -> Finding {
 
 /// The findings for which a watching login cannot look.
 pub(crate) fn not_examined(names: &[&str], need: &str) -> Finding {
-    let text =
-        format!("Baton has not looked for the findings {}, because that needs {need}", names.join(", "));
+    let text = format!("Baton would need {need} to look for these findings: `{}`", names.join("`, `"));
     Finding::new(FindingKind::Note, finding::NOT_EXAMINED, &text)
         .about(names.iter().map(ToString::to_string).collect())
 }

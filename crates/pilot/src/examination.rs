@@ -116,7 +116,9 @@ pub fn notes(state: &State, name: &str) -> BTreeSet<String> {
     let of_side = |region: &str| {
         Vec::from_iter(service.findings(region).filter_map(|finding| match finding.kind {
             FindingKind::Volatile => Some(format!("{name}: {}", finding.advice())),
-            FindingKind::Note => Some(format!("{name} in {region}: {}", finding.text)),
+            FindingKind::Note if finding.name != baton_plan::finding::NOT_EXAMINED => {
+                Some(format!("{name} in {region}: {}", finding.text))
+            }
             _ => None,
         }))
     };

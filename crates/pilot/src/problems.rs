@@ -173,11 +173,11 @@ fn of_deletion(facts: &Facts<'_>) -> Option<Concern> {
         let text = format!(
             "the {change} of {name} waits for the keeper in {region}; start it, or say that its host is gone"
         );
-        return Some(concern(
-            true,
-            text,
-            Next::Command(format!("baton service set {name} {region} inactive --reason \"…\"")),
-        ));
+        let next = match service.has_agent(region) {
+            true => Next::CheckKeeper(region),
+            false => Next::Command(format!("baton service set {name} {region} inactive --reason \"…\"")),
+        };
+        return Some(concern(true, text, next));
     }
     let Some(&(region, failure)) = service.due_releases().first() else {
         return Some(concern(true, format!("the {change} of {name} waits for a fenced side"), again));
@@ -190,8 +190,11 @@ fn of_deletion(facts: &Facts<'_>) -> Option<Concern> {
         && (!service.has_agent(region) || facts.side(region).failure.is_some());
     Some(match failure.map(str::to_owned).or_else(|| is_silent.then(|| describe(facts, region))) {
         Some(why) => {
-            let second = if service.record.is_going_down() { "apply" } else { change };
-            concern(true, format!("{text}, which fails: {why}. A second {second} leaves them there"), again)
+            let effect = match service.record.is_going_down() {
+                true => "Repair that, and apply the file again",
+                false => "A second deletion leaves them there",
+            };
+            concern(true, format!("{text}, which fails: {why}. {effect}"), again)
         }
         None => concern(false, text, show(facts)),
     })

@@ -18,13 +18,17 @@ pub(crate) fn orders(rows: &[Row], real: &Facts<'_>) -> Option<Vec<Order>> {
     let watch = real.state.service(real.service.name)?.1.present_watch()?;
     let known = |side: &str| watch.open_episode(side).cloned();
     let record = |episode: Episode| Order::Watch(WatchNews::Episode(Box::new(episode)));
-    if let Some(new) = new_primary(real) {
-        let ended = succession(real, new, known(real.primary), known(new));
-        return Some(ended.into_iter().map(record).chain([Order::Adopt(new.into())]).collect());
-    }
     let (facts, mut orders) = (real.if_managed()?, Vec::new());
     let is_held = table::hold(&facts).is_some() || !facts.has_primary() || facts.lacks_permit();
     let rulings = if is_held { Vec::new() } else { table::consult(rows, &facts) };
+    if let Some(new) = new_primary(real) {
+        let of_old = match facts.has_primary() && new == facts.primary {
+            true => of_primary(real, &facts, rulings.first(), known(new)),
+            false => known(real.primary),
+        };
+        let ended = succession(real, new, of_old, known(new));
+        return Some(ended.into_iter().map(record).chain([Order::Adopt(new.into())]).collect());
+    }
     for side in facts.regions().filter(|_| facts.has_primary()) {
         let old = known(side);
         let new = match side == facts.primary {
@@ -56,11 +60,14 @@ pub(crate) fn is_second_primary(real: &Facts<'_>, region: &str) -> bool {
 
 /// The episodes that end because this side has become the primary.
 fn succession(real: &Facts<'_>, new: &str, of_old: Option<Episode>, of_new: Option<Episode>) -> Vec<Episode> {
-    if !real.has_primary() || new == real.primary {
+    if !real.has_primary() {
         return Vec::new();
     }
     let of_old = of_old.unwrap_or_else(|| begin(real, real.primary, problems::describe(real, real.primary)));
-    let ends = [(Some(of_old), Outcome::Replaced(new.to_owned())), (of_new, Outcome::Promoted)];
+    let ends = match new == real.primary {
+        true => vec![(Some(of_old), Outcome::Reset)],
+        false => vec![(Some(of_old), Outcome::Replaced(new.to_owned())), (of_new, Outcome::Promoted)],
+    };
     let end =
         |(episode, outcome)| Some(Episode { end: Some((outcome, real.service.now.wall_ms)), ..episode? });
     ends.into_iter().filter_map(end).collect()
@@ -115,7 +122,7 @@ fn of_primary<'a>(
     old: Option<Episode>,
 ) -> Option<Episode> {
     let action = ruling.and_then(|ruling| action(facts, ruling).or_else(|| question(facts, ruling)));
-    let (fence, now) = (ruling.and_then(|_| fence(facts)), facts.service.now);
+    let (fence, now) = (fence(facts).filter(|_| !facts.lacks_permit()), facts.service.now);
     let is_due = action.is_some() || fence.is_some();
     let mut episode = old.or_else(|| is_due.then(|| begin(facts, facts.primary, outage::cause(facts))))?;
     episode.action = episode.action.or(action.map(|action| (action, now.wall_ms)));
@@ -124,8 +131,15 @@ fn of_primary<'a>(
     let is_back =
         real.is_sound() && real.condition.serves() == Some(true) && side.asked_ms > episode.began.time_ms;
     if is_back && !is_due && facts.condition.is_open() {
-        let outcome =
-            if side.restarted_ms >= episode.began.time_ms { Outcome::Restarted } else { Outcome::Stayed };
+        let outage = real.state.service(real.service.name)?.1.clients().outages.back();
+        let down_until_ms = outage.map(|one| one.ended.unwrap_or(now).wall_ms);
+        let outcome = if side.restarted_ms >= episode.began.time_ms {
+            Outcome::Restarted
+        } else if down_until_ms.is_some_and(|until_ms| episode.would_shorten(until_ms)) {
+            Outcome::Recovered
+        } else {
+            Outcome::Stayed
+        };
         episode.end = Some((outcome, now.wall_ms));
     }
     Some(episode)
@@ -139,8 +153,11 @@ fn of_replica(
 ) -> Option<Episode> {
     let (is_second, now) = (is_second_primary(real, side), real.service.now);
     // In a switchover, the answers of two sides are of different ages.
-    let action =
-        ruling.and_then(|ruling| action(real, ruling)).filter(|action| *action != Action::Close || is_second);
+    let action = ruling.and_then(|ruling| action(real, ruling)).filter(|action| match action {
+        Action::Close => is_second,
+        Action::Follow => real.side(side).status.as_ref().is_none_or(|status| !status.follows),
+        _ => true,
+    });
     let cause = || match real.service.role(side) {
         Some(Role::Standby) => format!("{side} does not follow {}", real.primary),
         Some(Role::Primary) => format!("{side} takes writes, and so does {}", real.primary),

@@ -23,20 +23,13 @@ pub fn harm(report: &WatchReport) -> Vec<String> {
     }
     let fences = (report.needless_fences > 0).then(|| {
         let remedy = match report.covering_lease_ms {
-            Some(ms) => format!("`lease: {}` would have avoided that.", baton_plan::duration::format(ms)),
+            Some(ms) => format!("A lease of {} would have avoided that.", describe(ms)),
             None => "No lease is long enough to avoid all of that.".to_owned(),
         };
-        format!(
-            "The lease would have fenced a primary that went on serving {}. {remedy}",
-            times(report.needless_fences)
-        )
+        format!("Baton would have fenced a primary needlessly {}. {remedy}", times(report.needless_fences))
     });
-    let failovers = (report.needless_failovers > 0).then(|| {
-        format!(
-            "Baton would have begun to replace a primary that went on serving {}.",
-            times(report.needless_failovers)
-        )
-    });
+    let failovers = (report.needless_failovers > 0)
+        .then(|| format!("Baton would have begun a needless failover {}.", times(report.needless_failovers)));
     ["Yes.".to_owned()].into_iter().chain(fences).chain(failovers).collect()
 }
 
@@ -44,12 +37,7 @@ pub fn harm(report: &WatchReport) -> Vec<String> {
 pub fn help(report: &WatchReport) -> Vec<String> {
     let total = |outages: &[&WatchedOutage]| describe(outages.iter().map(|one| one.lasted_ms).sum());
     let all = Vec::from_iter(&report.outages);
-    let is_helped = |one: &&WatchedOutage| {
-        one.episode
-            .as_ref()
-            .is_some_and(|own| !own.is_needless && own.action.as_deref().is_some_and(|word| word != "ask"))
-    };
-    let helped = Vec::from_iter(report.outages.iter().filter(is_helped));
+    let helped = Vec::from_iter(report.outages.iter().filter(|one| one.would_be_shorter));
     let left_ms =
         helped.iter().map(|one| one.lasted_ms.saturating_sub(one.acted_after_ms.unwrap_or(0))).sum();
     let mut sentences = vec![match all.len() {
@@ -59,9 +47,9 @@ pub fn help(report: &WatchReport) -> Vec<String> {
     }];
     sentences.extend(match helped.len() {
         _ if all.is_empty() => None,
-        0 => Some("Baton would have repaired none of them sooner.".to_owned()),
+        0 => Some("Baton would not have served clients much sooner.".to_owned()),
         count => Some(format!(
-            "Baton would have begun a repair in {count} of them, {} before they really ended.",
+            "Baton would have shortened {count} of them. In all, clients waited for {} after Baton would have begun its repair.",
             describe(left_ms)
         )),
     });
@@ -128,6 +116,10 @@ pub fn happened(episode: &Episode) -> String {
         (None, _) => "it has not ended".to_owned(),
         (Some("stayed"), _) => format!("{side} stayed the primary, without a restart"),
         (Some("restarted"), _) => format!("{side} had restarted, and was the primary again{after}"),
+        (Some("recovered"), _) => format!("{side} served again{after}, without a restart"),
+        (Some("reset"), _) => {
+            format!("{side} was the primary again{after}, but Baton cannot tell whether it has kept its data")
+        }
         (Some("follows"), _) => format!("{side} followed the primary{after}"),
         (Some("promoted"), _) => format!("{side} was the primary{after}"),
         (Some("unseen"), _) => "the file changed before it ended".to_owned(),

@@ -201,7 +201,10 @@ fn known_secrets(layout: &Layout, sections: &[Section]) -> Vec<String> {
     let (mut files, mut secrets) = (Vec::from_iter(stored), Vec::new());
     for (_, content) in sections {
         match content {
-            Content::Data(value) => files.extend(redaction::secret_files(value)),
+            Content::Data(value) => {
+                files.extend(redaction::secret_files(value));
+                secrets.extend(redaction::literal_secrets(&value["source"]));
+            }
             Content::Variables(text) => secrets.extend(redaction::foreign_values(text)),
             Content::Text(_) | Content::Missing(_) => {}
         }

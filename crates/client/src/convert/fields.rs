@@ -47,7 +47,7 @@ views! {
         since = since_ms, until = until_ms, watched_ms, blind_ms, needless_fences, needless_failovers, covering_lease_ms,
         outages, episodes, dropped_episodes, to_fix, not_examined,
     }
-    WatchedOutageView => WatchedOutage { began_at = began_at_ms, ended_at = ended_at_ms, lasted_ms, cause, acted_after_ms, episode }
+    WatchedOutageView => WatchedOutage { began_at = began_at_ms, ended_at = ended_at_ms, lasted_ms, cause, acted_after_ms, episode, would_be_shorter }
     EpisodeView => Episode {
         side, is_primary, began_at = began_at_ms, ended_at = ended_at_ms, cause, action, action_at = action_at_ms, promotes,
         loss_ms, question, fenced_at = fenced_at_ms, is_needless, covering_lease_ms, has_two_primaries, outcome, replaced_by,

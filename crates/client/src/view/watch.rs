@@ -51,6 +51,8 @@ pub struct WatchedOutage {
     pub acted_after_ms: Option<u64>,
     /// The episode of the primary, if it has one.
     pub episode: Option<Episode>,
+    /// Whether it went on for more than five seconds after Baton's first action.
+    pub would_be_shorter: bool,
 }
 
 /// A time in which Baton would have acted on a side, or in which another tool has replaced the primary.
@@ -73,11 +75,11 @@ pub struct Episode {
     pub action_at: Option<Time>,
     /// The side that it would have promoted.
     pub promotes: Option<String>,
-    /// The loss that it would have announced for that, if it is known.
+    /// The maximum loss of that promotion, if it is known.
     pub loss_ms: Option<u64>,
     /// What it would have asked a person.
     pub question: Option<String>,
-    /// When the lease would have closed the port.
+    /// When the lease would have fenced it.
     pub fenced_at: Option<Time>,
     /// Whether Baton would have fenced or replaced a primary that went on serving.
     pub is_needless: bool,
@@ -85,7 +87,8 @@ pub struct Episode {
     pub covering_lease_ms: Option<u64>,
     /// Whether this side and the primary have both taken writes.
     pub has_two_primaries: bool,
-    /// What really became of the side: `stayed`, `restarted`, `replaced`, `follows`, `promoted`, or `unseen` after a new file.
+    /// What really became of the side: `stayed`, `recovered` after a long outage, `restarted`, `reset` with other data,
+    /// `replaced`, `follows`, `promoted`, or `unseen` after a new file.
     pub outcome: Option<String>,
     /// The side that has replaced it.
     pub replaced_by: Option<String>,

@@ -175,7 +175,9 @@ impl Release<'_> {
             _ => synchronous::intended(settings),
         };
         let receivers = Waiting::of(session)?.receivers;
-        let last = restorable(present, wanted, receivers.iter().map(|one| one.name.as_str()));
+        // The primary lists a replica on a dead host until `wal_sender_timeout`.
+        let living = receivers.iter().filter(|one| one.answers || !present.is_empty());
+        let last = restorable(present, wanted, living.map(|one| one.name.as_str()));
         if last != present {
             self.set(STANDBY_NAMES, last)?;
         }

@@ -74,7 +74,7 @@ pub(super) struct Receiver {
     /// It could confirm commits, now or when another one has gone.
     fits: bool,
     confirms: bool,
-    answers: bool,
+    pub(super) answers: bool,
 }
 
 impl Waiting {

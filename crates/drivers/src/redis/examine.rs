@@ -129,7 +129,7 @@ fn of_setup(side: &Side, session: &mut Session, own: &Server) -> Result<Vec<Find
         },
         side.lack_of_socket().map(|text| Finding::new(Unfit, "unixsocket", &text)),
         match side.values.is_watching() {
-            true => Some(not_examined(&["commands"], "a transaction with commands that write")),
+            true => Some(not_examined(&["commands"], "to send writes")),
             false => about(Unfit, "commands", missing_commands(side, session)?, describe_missing),
         },
     ];

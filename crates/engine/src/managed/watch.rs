@@ -11,6 +11,8 @@ use crate::clients::{RenewalGap, Unmeasured};
 use crate::log::Stamp;
 
 const MAX_EPISODES: usize = 100;
+/// Clients are served again within this time of Baton's first action.
+const REPAIR_MS: i64 = 5000;
 
 /// It outlasts a change of `failover`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -101,7 +103,7 @@ pub struct Fence {
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize, IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub enum Outcome {
-    /// It is still the primary, and its server has run all the time.
+    /// It is still the primary, its server has run all the time, and Baton's action would have shortened no outage.
     Stayed,
     /// It is the primary again after a restart.
     Restarted,
@@ -113,6 +115,10 @@ pub enum Outcome {
     Promoted,
     /// The file has changed before the end.
     Unseen,
+    /// It serves again without a restart, after an outage that Baton's action would have shortened.
+    Recovered,
+    /// It is the primary again, with data that may lack what it had.
+    Reset,
 }
 
 /// What the pilot has noticed about a watched service.
@@ -134,6 +140,13 @@ impl Episode {
     /// Whether it has a moment in common with the time between these wall times.
     pub fn overlaps(&self, from_ms: i64, until_ms: i64) -> bool {
         self.began.wall_ms <= until_ms && self.end.as_ref().is_none_or(|(_, ended_ms)| from_ms <= *ended_ms)
+    }
+
+    /// Whether Baton's action would have shortened an outage that has lasted until this wall time.
+    pub fn would_shorten(&self, until_ms: i64) -> bool {
+        self.action
+            .as_ref()
+            .is_some_and(|(action, at_ms)| !matches!(action, Action::Ask(_)) && at_ms + REPAIR_MS < until_ms)
     }
 
     /// What Baton would have done to clients in it.

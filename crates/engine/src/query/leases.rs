@@ -45,17 +45,15 @@ impl State {
         self.trusted_lease(self.leased_service(lease_name)?)
     }
 
-    /// The answer to a keeper that was away when its service began to be watched. It opens a server that is no second primary.
+    /// The answer to a keeper that was away when its service began to be watched. It opens a server that cannot be a second primary.
     pub fn late_release(&self, name: &str, status: &Status, now: Stamp) -> Option<Permit> {
         let service =
             self.managed(name, now).filter(|service| service.file.is_watched && status.has_permit())?;
-        let is_primary = |region: &str| service.role(region).is_none_or(|role| role == Role::Primary);
-        let is_harmless = !is_primary(&status.keeper.region)
-            || service
-                .file
-                .sides
-                .iter()
-                .all(|side| side.region == status.keeper.region || !is_primary(&side.region));
+        // A server that is stopped now may start as a primary.
+        let (own, is_replica) =
+            (&status.keeper.region, |region: &str| service.role(region) == Some(Role::Standby));
+        let is_harmless = is_replica(own)
+            || service.file.sides.iter().all(|side| side.region == *own || is_replica(&side.region));
         status
             .permit
             .as_ref()

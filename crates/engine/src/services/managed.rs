@@ -127,13 +127,16 @@ impl<'a> ManagedService<'a> {
 
     /// The sides whose `release` is due, each with its last failure. The primary comes last, because its copies use its slots.
     pub fn due_releases(&self) -> Vec<(&'a str, Option<&'a str>)> {
-        let is_off =
-            |region: &str| self.lease_of(region).is_some_and(|(lease, side)| lease.is_declared_off(side));
-        let left = self.record.unreleased.iter().flatten().filter(|(region, _)| !is_off(region));
+        let left =
+            self.record.unreleased.iter().flatten().filter(|(region, _)| !self.is_declared_off(region));
         let (primary, copies): (Vec<_>, Vec<_>) = left
             .map(|(region, failure)| (region.as_str(), failure.as_deref()))
             .partition(|(region, _)| self.primary() == Some(region));
         if copies.is_empty() { primary } else { copies }
+    }
+
+    pub(crate) fn is_declared_off(&self, region: &str) -> bool {
+        self.lease_of(region).is_some_and(|(lease, side)| lease.is_declared_off(side))
     }
 
     /// A side whose keeper could not confirm the end of the lease. Nothing is recovered without a lease, so a deletion keeps it until then.

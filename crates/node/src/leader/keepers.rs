@@ -140,8 +140,9 @@ pub(crate) async fn await_reports(
     regions: impl Fn(&State) -> Vec<String>,
 ) -> Result<(), String> {
     let (since_ms, deadline) = (term.clock.now().time_ms, Instant::now() + REPORT_TIMEOUT);
+    let lease = term.cluster.read(|state| state.lease_name(service));
     let is_silent = |region: &String| {
-        lock_in_place(&term.keepers.leaders).get(service).and_then(|leader| leader.heard_ms(region))
+        lock_in_place(&term.keepers.leaders).get(&lease).and_then(|leader| leader.heard_ms(region))
             < Some(since_ms)
     };
     while let Some(silent) = term.cluster.read(&regions).into_iter().find(is_silent) {

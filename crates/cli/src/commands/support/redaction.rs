@@ -36,6 +36,7 @@ pub(super) struct Redactor {
     /// The group `kept` precedes a secret.
     patterns: Vec<Regex>,
     secret_name: Option<Regex>,
+    colors: Option<Regex>,
 }
 
 /// Whether a value only says where a secret is.
@@ -43,28 +44,34 @@ fn is_reference(value: &str) -> bool {
     ["file:", "env:"].iter().any(|start| value.trim_start_matches(['"', '\'', '\\']).starts_with(start))
 }
 
+fn secret_name() -> Option<Regex> {
+    Regex::new(&format!("(?i){SECRET_NAME}$")).ok()
+}
+
 impl Redactor {
     pub(super) fn new(mut known: Vec<String>) -> Redactor {
         known.retain(|secret| !secret.is_empty());
         known.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
-        let value = r#"(?<value>\\?"(?:[^"\\\n]|\\[^"\n]|\\"\w)*\\?"|'[^'\n]*'|[^\s,}]+)"#;
+        let value = r#"(?<value>\\?"(?:[^"\\\n]|\\[^"\n]|\\"\w)*\\?"|'[^'\n]*'|\S+)"#;
         let patterns = [
             r"(?s)-----BEGIN [A-Z ]*PRIVATE KEY-----.*?(?:-----END [A-Z ]*PRIVATE KEY-----|\z)".to_owned(),
             r"baton1-[\w-]{8,}|eyJ[\w-]{8,}\.[\w-]+\.[\w-]*".to_owned(),
-            r"(?i)(?<kept>\b(?:bearer|basic) )[\w.+/=~-]{8,}".to_owned(),
-            r"(?<kept>://[^\s/:@]*:)[^\s/]+(?<after>@)".to_owned(),
+            r"(?i)(?<kept>\b(?:bearer|basic) )\S+".to_owned(),
+            r"(?i)(?<kept>\bauthorization\W*: *)[^\n]+".to_owned(),
+            r"(?<kept>://[^\s/:@]*:)\S+(?<after>@)".to_owned(),
             r"(?<kept>https?://[^\s/]*(?:hooks|webhook)[^\s/]*/)[^\s\x22']+".to_owned(),
-            format!(r#"(?i)(?<kept>{SECRET_NAME}\\?["']?(?:=|: ?)){value}"#),
+            format!(r#"(?i)(?<kept>{SECRET_NAME}\\?["']?(?:=| = |: ?)){value}"#),
             format!(
-                r"(?i)(?<kept>(?:\s--[\w-]*(?:password|token|invite)|\brequirepass|\bmasterauth|\bidentified by) +){value}"
+                r#"(?i)(?<kept>(?:--[\w-]*(?:password|token|invite)(?:\\?["'],)?|\brequirepass|\bmasterauth|\bidentified by) +){value}"#
             ),
             r"(?i)(?<kept>\bpassword +)(?<value>'[^'\n]*')".to_owned(),
         ];
         let patterns = patterns.iter().flat_map(|pattern| Regex::new(pattern)).collect();
-        Redactor { known, patterns, secret_name: Regex::new(&format!("(?i){SECRET_NAME}$")).ok() }
+        Redactor { known, patterns, secret_name: secret_name(), colors: Regex::new(r"\x1b\[[\d;]*m").ok() }
     }
 
     pub(super) fn text(&self, text: &str) -> String {
+        let text = self.colors.as_ref().map_or(text.into(), |colors| colors.replace_all(text, ""));
         let text = String::from_utf8_lossy(&baton_agent::mask(text.as_bytes(), &self.known)).into_owned();
         let mask = |found: &Captures<'_>| {
             let part = |name| found.name(name).map_or("", |part| part.as_str());
@@ -100,6 +107,19 @@ pub(super) fn without_commands(source: &str) -> Value {
         (key.clone(), if PLAIN_KEYS.contains(&key.as_str()) { value.clone() } else { "left out".into() })
     };
     Value::Object(file["spec"].as_object().into_iter().flatten().map(keep).collect())
+}
+
+/// The passwords and tokens that a service's file has as plain values.
+pub(super) fn literal_secrets(spec: &Value) -> Vec<String> {
+    let sides = spec["sides"].as_array().into_iter().flatten();
+    let values = sides.chain([spec]).filter_map(|part| part["with"].as_object()).flatten();
+    let pattern = secret_name();
+    let secrets = values.filter(|(name, _)| pattern.as_ref().is_none_or(|pattern| pattern.is_match(name)));
+    secrets
+        .filter_map(|(_, value)| value.as_str())
+        .filter(|text| !is_reference(text))
+        .map(str::to_owned)
+        .collect()
 }
 
 /// The files that values of the form `file:PATH` name.
@@ -157,6 +177,12 @@ mod tests {
             "Authorization: Bearer hunter2hunter2",
             "baton agent --invite baton1-hunter2hunter2 --name e1",
             "mysql --password hunter2",
+            r#"["mysql", "--password", "hunter2"]"#,
+            "password = 'one hunter2'",
+            "password=a,b&c;hunter2",
+            "Authorization: Token hunter2",
+            "postgres://app:a/hunter2@db",
+            "\x1b[3mpassword\x1b[0m\x1b[2m=\x1b[0mhunter2",
             "ALTER ROLE app PASSWORD 'hunter2'",
             "https://hooks.example.com/services/T0/hunter2",
             "-----BEGIN EC PRIVATE KEY-----\nhunter2\n-----END EC PRIVATE KEY-----",
@@ -177,6 +203,7 @@ mod tests {
             "spec: {with: {password: 'file:/a', token: 1234}, commands: {status: redis-cli -a hunter2}}";
         let spec = without_commands(source);
         assert_eq!(secret_files(&spec), [PathBuf::from("/a")]);
+        assert_eq!(literal_secrets(&json!({"sides": [{"with": {"password": "x", "user": "y"}}]})), ["x"]);
         let expected = json!({"with": {"password": "file:/a", "token": MASK}, "commands": "left out"});
         assert_eq!(Redactor::new(Vec::new()).value(spec), expected);
     }

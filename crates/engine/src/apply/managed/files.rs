@@ -304,6 +304,7 @@ impl State {
     }
 
     /// True once no side is left to release. A repeated deletion gives up the sides on which that cannot work.
+    /// A repeated `apply` tries them again, because programs repeat it without a person.
     fn release_servers(&mut self, at: Moment, name: &str) -> bool {
         let Some(service) = self.records().managed(name).filter(|service| service.file.release.is_some())
         else {
@@ -311,8 +312,12 @@ impl State {
         };
         let left = service.record.sides.iter().filter(|(region, side)| match &service.record.unreleased {
             None => side.status.is_some(),
+            Some(left) if service.record.is_going_down() => left.contains_key(*region),
             Some(left) => left.get(*region) == Some(&None) && service.role(region).is_some(),
         });
+        // The end of the lease forgets which hosts are off.
+        let left =
+            left.filter(|(region, _)| !(service.record.is_going_down() && service.is_declared_off(region)));
         let left = left.map(|(region, _)| region.clone()).collect();
         self.services.change_managed(at, name, None, |record| record.await_release(left));
         self.records()

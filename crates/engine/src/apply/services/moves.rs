@@ -236,9 +236,7 @@ impl State {
             return Ok(same.into_iter().map(|(_, one)| one).collect());
         }
         let is_arriving = other.iter().any(|(_, one)| one.to.is_some() && one.to == wanted.from);
-        if wanted.services.is_empty()
-            && (!selection.is_selected(wanted) && !is_arriving || service.is_watched())
-        {
+        if wanted.services.is_empty() && !selection.is_selected(wanted) && !is_arriving {
             let has_left = self.services.newest_move(name).map(|newest| newest.of(name));
             return Ok(Vec::from_iter(
                 has_left.filter(|one| wanted.from.is_some() && one.from == wanted.from),

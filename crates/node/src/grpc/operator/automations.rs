@@ -529,10 +529,13 @@ pub(super) fn managed_warnings(state: &State, name: &str) -> Vec<String> {
             && !service.has_keeper(region)
             && let Some(command) = state.keeper_command(name, region)
         {
-            warnings.push(format!("the host in {region} needs a keeper: {command}"));
+            warnings.push(format!("no keeper in {region} has reported on {name} yet; if that host has none, start one: {command}"));
         }
     }
     let file = service.file;
+    if file.is_watched {
+        return warnings;
+    }
     if file.is_automatic
         && !file.sides.iter().all(ManagedSide::is_synchronous)
         && file.rpo_ms.is_some_and(|ms| ms < HANG_LOSS_MS)

@@ -29,6 +29,23 @@ pub(crate) struct ServiceLoss {
 /// The losses of the regions in which a service is active, or of those in this site.
 pub(crate) fn service_losses(state: &State, name: &str, site: Option<&str>) -> Vec<ServiceLoss> {
     let loss = |region, recovery| ServiceLoss { service: name.to_owned(), region, recovery, risks: None };
+    if let Some(primary) =
+        state.managed(name, state.stamp).filter(|one| one.file.is_watched).and_then(|one| one.primary())
+    {
+        let what = format!("Baton only watches {name}, and would not fail it over");
+        let problem = Problem {
+            step: None,
+            region: None,
+            agent: None,
+            what,
+            next: format!("baton report watch {name}"),
+        };
+        let is_lost = site.is_none_or(|site| is_in_site(site, primary));
+        return Vec::from_iter(
+            is_lost
+                .then(|| ServiceLoss { risks: Some(vec![problem]), ..loss(Some(primary.to_owned()), None) }),
+        );
+    }
     let recoveries = state.recoveries(name);
     if recoveries.is_empty() {
         return vec![loss(None, None)];

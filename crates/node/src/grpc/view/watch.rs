@@ -37,6 +37,13 @@ pub(super) fn report(
             not_examined.insert(format!("Baton has not examined {region} yet"));
         }
     }
+    let lease_ms = service.lease.and_then(|lease| lease.lasts_ms());
+    if let Some(ms) = watch.harm().covering_ms().filter(|ms| Some(*ms) > lease_ms) {
+        let lasts = baton_plan::duration::format(ms);
+        to_fix.push(format!(
+            "the lease of {name} is too short for its network; write `lease: {{lasts: {lasts}}}`"
+        ));
+    }
     Some(api::WatchReportView {
         since_ms: watch.since_wall_ms,
         until_ms: watch.until_wall_ms(),
@@ -69,6 +76,7 @@ fn outage(watch: &Watch, outage: &Outage, now: Stamp) -> api::WatchedOutageView 
         acted_after_ms: own
             .and_then(|one| one.action.as_ref())
             .map(|(_, at_ms)| u64::try_from(at_ms - began_ms).unwrap_or(0)),
+        would_be_shorter: own.is_some_and(|one| one.would_shorten(until_ms)),
         episode: own.map(episode),
     }
 }
