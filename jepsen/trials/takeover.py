@@ -24,7 +24,7 @@ def set_up(world: World) -> World:
         invitations += joined["invitations"]
         for words in map(shlex.split, joined["start"]):
             world.spawn(words[1], region, *words)
-        wait_for(f"the agent in {region}", lambda: "silent" not in run("baton", "host", "list", "--certs", f"{region}/etc/baton/login"))
+        wait_for(f"the agent in {region}", lambda: "unreachable" not in run("baton", "host", "list", "--certs", f"{region}/etc/baton/login"))
     world.explanations.append(lambda: run(*BATON, "status", check=False))
     return world
 

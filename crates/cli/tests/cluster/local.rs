@@ -14,7 +14,7 @@ fn the_demo_loses_a_region_or_says_why_it_cannot() {
     let output = run_baton(&["demo"], &[]).success();
     let has_namespaces =
         Command::new(env!("CARGO_BIN_EXE_baton")).arg("demo-network").status().unwrap().success();
-    let story = if has_namespaces { "Baton's receipt" } else { "shows a plan instead" };
+    let story = if has_namespaces { "Baton's outage report" } else { "shows a plan instead" };
     for words in [story, "the leader, dies", "nothing was repeated"] {
         assert!(output.stdout.contains(words), "{output:?}");
     }

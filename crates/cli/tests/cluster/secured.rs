@@ -288,8 +288,8 @@ fn a_secured_cluster_survives_its_leader_and_refuses_false_agents() {
 
     cluster.baton(&["cert", "revoke", "agent/west/w1"]).success();
     let agents = |cluster: &Cluster| cluster.baton(&["agent", "list"]).success().stdout;
-    cluster.wait_until("the revoked agent to be silent", || {
-        agents(&cluster).lines().any(|line| line.starts_with("w1") && line.contains("silent"))
+    cluster.wait_until("the revoked agent to be unreachable", || {
+        agents(&cluster).lines().any(|line| line.starts_with("w1") && line.contains("unreachable"))
     });
     cluster.wait_until("the agent to hear why", || cluster.log("agent-w1").contains("was revoked"));
     // Another invitation lets it in again.
