@@ -4,6 +4,7 @@ import json
 import re
 import shutil
 import subprocess
+import time
 from collections.abc import Callable
 
 from lab.client import Client
@@ -134,6 +135,25 @@ def install_and_remove(hosts: list[Host]) -> None:
     redis = f"REDISCLI_AUTH={PASSWORD} redis-cli -e -h"
     north.do(f"{redis} {west.address} SET after boot")
     wait_for("a replica", lambda: north.do(f"{redis} {east.address} GET after") == "boot")
+
+
+@group.trial()
+def stop_keeper(hosts: list[Host]) -> None:
+    """Only the shutdown of its host lets the lease of a primary expire."""
+    east, west, north = hosts
+    client = start_client(east, west)
+    follow_guide(*hosts)
+    east.do("systemctl restart baton-keeper")
+    await_serving(north)
+    east.do("systemctl stop baton-keeper")
+    wait_for("a page", lambda: "so a failover needs a person" in north.do("baton status") and "needs a person" in north.do("baton status").splitlines()[0])
+    east.do("systemctl start baton-keeper")
+    await_serving(north)
+    assert not client.errors, client.errors
+    since = time.monotonic()
+    east.do("systemctl poweroff --no-block")
+    wait_for("the failover", lambda: client.side() == "west")
+    print(f"the shutdown interrupted the client for {max(client.gaps(since)):.1f} s")
 
 
 @group.trial()
