@@ -13,6 +13,7 @@ struct Pair {
     hosts: [Status; 2],
     /// This side's keeper asks, and ignores the answers.
     stuck: Option<Side>,
+    leaving: Option<Side>,
     now_ms: u64,
 }
 
@@ -24,7 +25,8 @@ impl Pair {
         let mut host = Status::default();
         (host.is_open, host.is_listening) = (true, true);
         let (lease, hosts) = (Lease::new(&regions, 6000, 0), [host.clone(), host]);
-        let mut pair = Pair { lease, leader: Leader::new(0), keepers, hosts, stuck: None, now_ms: 0 };
+        let mut pair =
+            Pair { lease, leader: Leader::new(0), keepers, hosts, stuck: None, leaving: None, now_ms: 0 };
         pair.pass(6000);
         assert_eq!(pair.lease.timer_ms(), Some(6000));
         pair
@@ -34,7 +36,8 @@ impl Pair {
         for _ in 0..ms / RENEW_INTERVAL_MS {
             self.now_ms += RENEW_INTERVAL_MS;
             for side in [EAST, WEST] {
-                let report = self.keepers[side].report(self.hosts[side].clone(), self.now_ms);
+                let mut report = self.keepers[side].report(self.hosts[side].clone(), self.now_ms);
+                report.is_leaving = self.leaving == Some(side);
                 let answer = self.leader.answer(&self.lease, &report.status, self.now_ms);
                 self.leader.hear(&self.lease, report, self.now_ms);
                 if let Some(permit) = answer.filter(|_| self.stuck != Some(side)) {
@@ -57,6 +60,20 @@ fn a_standby_that_cannot_journal_is_no_successor() {
     pair.hosts[WEST].fault = None;
     pair.pass(4000);
     assert_eq!((pair.lease.handover(WEST), pair.lease.timer_ms()), (Progress::Pending, Some(6000)));
+}
+
+#[test]
+fn no_timer_depends_on_a_keeper_that_a_person_stops() {
+    for side in [EAST, WEST] {
+        let mut pair = Pair::new();
+        assert!(pair.keepers[side].is_relied_on());
+        pair.leaving = Some(side);
+        pair.pass(2000);
+        assert_eq!((pair.lease.timer_ms(), pair.keepers[side].is_relied_on()), (None, false));
+        pair.leaving = None;
+        pair.pass(4000);
+        assert_eq!(pair.lease.timer_ms(), Some(6000));
+    }
 }
 
 #[test]

@@ -403,7 +403,7 @@ fn state_metrics(state: &State) -> Vec<Metric> {
             count(missed()),
         ),
         Metric::gauge("regions_lost", "Regions that were declared lost", count(state.lost.len() as u64)),
-        Metric::gauges("agents", "Agents that have joined", agents.collect()),
+        Metric::gauges("agents", "Agents that are `live`, `drained` or `silent`", agents.collect()),
         Metric::gauges("slots_free", "Steps that live agents can still take", slots.collect()),
     ]
 }

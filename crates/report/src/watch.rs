@@ -49,7 +49,8 @@ pub fn help(report: &WatchReport) -> Vec<String> {
         _ if all.is_empty() => None,
         0 => Some("Baton would not have served clients much sooner.".to_owned()),
         count => Some(format!(
-            "Baton would have shortened {count} of them. In all, clients waited for {} after Baton would have begun its repair.",
+            "Baton would have shortened {}. Clients waited for {} after Baton would have begun its repair.",
+            if all.len() == 1 { "it".to_owned() } else { format!("{count} of them") },
             describe(left_ms)
         )),
     });

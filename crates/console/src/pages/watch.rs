@@ -126,7 +126,7 @@ fn render_episode(episode: &Episode) -> Markup {
 fn render_outage(outage: &WatchedOutage) -> Markup {
     let began_ms = outage.began_at.as_ms();
     let bar = |class, ms: u64| (class, began_ms, began_ms.saturating_add_unsigned(ms));
-    let waited = outage.acted_after_ms.map(|ms| ("Baton waits", vec![bar("work", ms)]));
+    let waited = outage.acted_after_ms.map(|ms| ("delay", vec![bar("work", ms)]));
     html! { li {
         p { b { (date_time(Some(outage.began_at))) ", " (describe(outage.lasted_ms)) @if outage.ended_at.is_none() { " so far" } } ": " (prose(&outage.cause)) }
         p { "Baton would have: " (prose(&would_in(outage))) "." @if let Some(one) = &outage.episode { " " (format::sentence(&format!("in fact, {}", happened(one)))) } }

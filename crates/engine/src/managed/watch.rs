@@ -283,6 +283,16 @@ mod tests {
     }
 
     #[test]
+    fn only_a_repair_that_begins_well_before_the_end_shortens_an_outage() {
+        let after = |action| Episode { action: Some((action, 6000)), ..episode(0, None) };
+        assert_eq!(
+            [7400, 25_000].map(|until_ms| after(Action::Start).would_shorten(until_ms)),
+            [false, true]
+        );
+        assert!(!after(Action::Ask(String::new())).would_shorten(25_000));
+    }
+
+    #[test]
     fn old_episodes_of_replicas_are_dropped_first() {
         let mut watch = Watch::default();
         (0..500).for_each(|number| watch.insert(episode(number, (number < 5).then_some(100))));
