@@ -90,6 +90,9 @@ def old_primary_returns(pair: Baton[Any]) -> None:
     pair.client.await_writes(100)
     pair.start("database", "east")
     pair.cluster.await_problem("shop", "has two primaries")
+    apply(pair, "automatic")
+    wait_for("two answers", lambda: {side["role"] for side in pair.cluster.json("service", "show", "shop")["sides"]} == {"primary"})
+    assert "has two primaries" in attempt(*pair.cluster.command, "service", "delete", "shop").stderr
     pair.client.await_writes(100)
     assert not pair.late_writes("east", since)
 

@@ -29,13 +29,26 @@ impl Data for Upgrade {
         match (self.cluster_version == self.newest_version, self.waits_for.as_slice()) {
             (true, _) => page += "the upgrade is finalized\n",
             (false, []) => {
-                let _ = writeln!(page, "version {next} can be finalized: baton cluster upgrade finalize");
+                let goal =
+                    self.members.iter().filter_map(|member| member.newest_version).min().unwrap_or(next);
+                let _ = writeln!(page, "version {goal} can be finalized: baton cluster upgrade finalize");
                 page += "until then you can roll back any coordinator to the previous release\n";
             }
             (false, waits_for) => {
                 let _ = writeln!(page, "version {next} cannot be finalized yet:");
                 waits_for.iter().for_each(|why| _ = writeln!(page, "  {}", printable(why)));
             }
+        }
+        let releases = Vec::from_iter(self.members.iter().map(|member| &member.release));
+        let others =
+            self.agents.iter().filter(|agent| agent.release.is_some() && !releases.contains(&&agent.release));
+        let others = Vec::from_iter(others.map(|agent| agent.name.as_str())).join(", ");
+        if !others.is_empty() {
+            let _ = writeln!(
+                page,
+                "these agents do not have the release of the coordinators yet: {}",
+                printable(&others)
+            );
         }
         if !self.dangers.is_empty() {
             let _ = writeln!(page, "\nuntil version {next} is finalized:");

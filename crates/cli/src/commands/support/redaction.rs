@@ -102,7 +102,7 @@ impl Redactor {
 
 /// The `spec` of a service's file. No pattern could find each secret in a command, so these are left out.
 pub(super) fn without_commands(source: &str) -> Value {
-    let file: Value = serde_saphyr::from_str(source.trim_start_matches('\u{feff}')).unwrap_or_default();
+    let file: Value = baton_plan::parse_yaml(source).unwrap_or_default();
     let keep = |(key, value): (&String, &Value)| {
         (key.clone(), if PLAIN_KEYS.contains(&key.as_str()) { value.clone() } else { "left out".into() })
     };

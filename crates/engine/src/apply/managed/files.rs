@@ -8,7 +8,7 @@ use baton_plan::{Automation, Plan};
 
 use crate::apply::start::Start;
 use crate::log::{Answer, Moment, Rejection, Reply, Request};
-use crate::managed::{Next, NextFile, Topology};
+use crate::managed::{Next, NextFile, Role, Topology};
 use crate::plans::document::{ChangeSet, Conflict, Document, DocumentId, DocumentKind};
 use crate::plans::kind::PlanKind;
 use crate::run::intent::changed_services;
@@ -292,6 +292,15 @@ impl State {
             )));
         }
         self.records().managed(name).map_or(Ok(()), |service| require_maintained_side(&service, None))?;
+        // A keeper may still fence one of them, which the record has not known since Baton began to watch.
+        if let Some(managed) = self.records().managed(name).filter(|_| record.watch().is_some())
+            && managed.record.sides.keys().filter(|side| managed.role(side) == Some(Role::Primary)).count()
+                > 1
+        {
+            return Err(Rejection::Refused(format!(
+                "service `{name}` has two primaries, and both would take writes without Baton; stop one of them first"
+            )));
+        }
         let mut unleased = service.clone();
         unleased.lease_ms = None;
         self.records().check_lease_change(name, Some(&unleased))?;
