@@ -18,7 +18,15 @@ impl Cluster {
         let steps = [
             step("i", &format!("idempotent: true, {}", acts_first("i"))),
             step("p", &format!("idempotent: false, {}, {}", probe("p"), acts_first("p"))),
-            step("q", &format!("idempotent: false, {}, command: '{held}; {}'", probe("q"), self.mark("q"))),
+            step(
+                "q",
+                &format!(
+                    "idempotent: false, {}, command: '{}; {held}; {}'",
+                    probe("q"),
+                    self.mark("q-runs"),
+                    self.mark("q")
+                ),
+            ),
             step("n", &format!("idempotent: false, {}", acts_first("n"))),
             step("tell", &format!("needs: [i, p, q, n], idempotent: true, command: '{}'", self.mark("tell"))),
         ];
@@ -29,8 +37,7 @@ impl Cluster {
     pub(crate) fn start_classes_and_wait(&self) -> String {
         let run = self.run(&self.register_classes());
         self.wait_until("every class to be under way", || {
-            let seen = ["i", "p", "n"].iter().all(|class| !self.witness(class).is_empty());
-            seen && self.step(&run, "q")["attempts"][0]["begun"] == true
+            ["i", "p", "q-runs", "n"].iter().all(|class| !self.witness(class).is_empty())
         });
         run
     }

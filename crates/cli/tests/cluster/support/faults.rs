@@ -109,6 +109,14 @@ impl Cluster {
     pub(crate) fn signal_server(&self, id: u64, signal: Signal) {
         let child = self.servers[&id].child.as_ref().expect("a running coordinator");
         send(child.id(), signal);
+        // On a busy machine, the other threads run on until one has taken the signal.
+        self.wait_until("the coordinator to freeze", || {
+            let threads =
+                std::fs::read_dir(format!("/proc/{}/task", child.id())).into_iter().flatten().flatten();
+            let mut states =
+                threads.filter_map(|thread| std::fs::read_to_string(thread.path().join("stat")).ok());
+            signal != Signal::STOP || states.all(|state| state.contains(") T ") || state.contains(") Z "))
+        });
     }
 
     /// Freezes an agent (SIGSTOP) or resumes it (SIGCONT). Its supervisors are not affected.
