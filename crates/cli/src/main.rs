@@ -25,6 +25,8 @@
 //! | Which certificates does a new cluster get? | `local::certs` |
 //! | Which forms of time do `--at` and `--since` accept? | `arguments::point_in_time` |
 //! | What do coordinators and agents log? | `process::logging` |
+//! | Where does the manual's reference come from? | the tests in `reference` |
+//! | What is in a support bundle? | `commands::support` |
 //! | Which commands are missing from the help? | `arguments::help`, `commands::internal` |
 //! | Where is `cluster.json` written? | `local::manifest` |
 

@@ -116,7 +116,7 @@ pub fn happened(episode: &Episode) -> String {
         (_, Some(next)) => format!("{next} was the primary{after}"),
         (None, _) => "it has not ended".to_owned(),
         (Some("stayed"), _) => format!("{side} stayed the primary, without a restart"),
-        (Some("restarted"), _) => format!("{side} had restarted, and was the primary again{after}"),
+        (Some("restarted"), _) => format!("{side} was the primary again{after}"),
         (Some("recovered"), _) => format!("{side} served again{after}, without a restart"),
         (Some("reset"), _) => {
             format!("{side} was the primary again{after}, but Baton cannot tell whether it has kept its data")

@@ -127,11 +127,12 @@ impl Summary {
         let ClusterStatus { members, agents, warnings, .. } = &self.cluster;
         let reachable = members.iter().filter(|member| member.reachable).count();
         let live = agents.iter().filter(|agent| agent.status() == AgentStatus::Live).count();
-        let counts = format!(
-            "{reachable} of {} coordinators and {live} of {} agents answer\n",
-            members.len(),
-            agents.len()
-        );
+        let coordinators = format!("{reachable} of {} coordinators", members.len());
+        // Only a leader notices that an agent is gone.
+        let counts = match self.cluster.leader {
+            Some(_) => format!("{coordinators} and {live} of {} agents answer\n", agents.len()),
+            None => format!("{coordinators} answer\n"),
+        };
         let warnings =
             warnings.iter().map(|warning| format!("{}: {}\n", "warning".yellow(), printable(warning)));
         counts + &String::from_iter(warnings)
