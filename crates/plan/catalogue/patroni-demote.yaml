@@ -17,6 +17,7 @@
 # Undo:       makes the cluster the primary again. It refuses if the other cluster is a primary, or does not answer.
 # Traps:      the clusters must reach each other, because the other one fetches the last log only after the demotion.
 #             Patroni's `/standby-leader` reports success too early. The step waits until PostgreSQL has replayed its own log.
+#             It refuses if both clusters are primaries with the same timeline number, because Patroni would skip the rewind.
 #             `url` and `leader` must each reach the leader of their cluster. The agent's host needs `curl`.
 # Tested:     against Patroni 3.0.2 and 4.1.5 with PostgreSQL 15.
 apiVersion: baton/v1

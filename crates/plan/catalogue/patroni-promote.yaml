@@ -7,7 +7,7 @@
 # Ready:      Patroni is not in maintenance mode, and lets the agent change its configuration. The check sends an empty change.
 # Undo:       none. To go back, use `patroni-demote` once another cluster can take over.
 # Traps:      with `position: lost`, the step also clears `synchronous_standby_names`, or commits would wait for the lost
-#             region. Set it again once there is a standby.
+#             region. Set it again once there is a standby. It refuses if another member has more WAL than the leader.
 #             `url` must reach the leader of the cluster. The agent's host needs `curl`.
 # Tested:     against Patroni 3.0.2 and 4.1.5 with PostgreSQL 15; kills and rights against 3.0.2.
 apiVersion: baton/v1

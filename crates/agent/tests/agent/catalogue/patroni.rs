@@ -83,13 +83,39 @@ async fn a_cluster_is_promoted_once_it_has_everything() {
     assert_eq!(asked, ["GET", "GET", "PATCH", "GET", "GET"]);
     assert!(own.requests()[2].ends_with(r#"{"standby_cluster": null}"#));
 
-    let own = MockServer::start(&[&standby(7), &json_answer("{}"), &primary]);
+    let own = MockServer::start(&[&standby(7), &json_answer("{}"), &json_answer("{}"), &primary]);
     let with = [("url", own.address.as_str()), ("position", "lost")];
     bench.step("patroni-promote", &with).with_path().run().await.assert_success();
-    let change = &own.requests()[1];
+    let change = &own.requests()[2];
     let change: serde_json::Value = serde_json::from_str(change.split("\r\n\r\n").nth(1).unwrap()).unwrap();
     let alone = serde_json::json!({"parameters": {"synchronous_standby_names": ""}});
     assert_eq!(change, serde_json::json!({"standby_cluster": null, "postgresql": alone}));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_with_less_wal_than_another_member_is_not_promoted() {
+    let Some(_) = find_program("curl", &["/usr/bin/curl"]) else { return };
+    let bench = Bench::start().await;
+    let at = |received| {
+        json_answer(&format!(r#"{{"xlog": {{"received_location": {received}, "replayed_location": 7}}}}"#))
+    };
+    let member = MockServer::start(&[&at(10)]);
+    let cluster = json_answer(&format!(r#"{{"members": [{{"api_url": "{}/patroni"}}]}}"#, member.address));
+    let own = MockServer::start(&[&at(9), &cluster, &at(9)]);
+    let with = [("url", own.address.as_str()), ("position", "lost")];
+    bench.step("patroni-promote", &with).with_path().run().await.assert_failure(75);
+    assert!(own.requests().iter().all(|request| request.starts_with("GET")), "{:?}", own.requests());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_primary_is_not_demoted_onto_another_one_with_its_timeline_number() {
+    let Some(_) = find_program("curl", &["/usr/bin/curl"]) else { return };
+    let bench = Bench::start().await;
+    let primary = json_answer(r#"{"state": "running", "xlog": {"location": 9}, "timeline": 2}"#);
+    let [own, other] = [(); 2].map(|()| MockServer::start(&[&primary]));
+    let with = [("url", own.address.as_str()), ("leader", &other.address)];
+    bench.step("patroni-demote", &with).with_path().run().await.assert_failure(75);
+    assert_eq!(own.requests().len(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
