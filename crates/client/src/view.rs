@@ -53,7 +53,7 @@ pub use run::{
 };
 pub use service::{
     EntryPoint, Pooler, RenewalGap, Service, ServiceDetails, ServiceLease, ServiceLimits, ServiceList,
-    ServiceOffer, ServiceRestart, ServiceSide, ServiceWork,
+    ServiceOffer, ServiceRestart, ServiceSide, ServiceWork, SideMember,
 };
 pub use shared::{
     ChangeResult, Holder, Lock, LockList, LossDeclaration, Region, RegionList, Resource, ResourceList,

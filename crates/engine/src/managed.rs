@@ -5,6 +5,7 @@
 //! | file | decides or holds |
 //! |---|---|
 //! | `status` | the answer of the verb `status` |
+//! | `members` | the `status` of a side that is a cluster, and its elections |
 //! | `progress` | how far a long verb has come |
 //! | `history` | the positions of the primary, and what a copy would lose |
 //! | `fallback` | what a side would lose that has not followed the new primary yet |
@@ -26,6 +27,7 @@ mod changes;
 mod entry_point;
 mod fallback;
 mod history;
+mod members;
 mod next;
 mod orders;
 mod progress;
@@ -42,6 +44,7 @@ pub(crate) use answers::Surroundings;
 pub use entry_point::{EntryPoint, Observation, PoolerState, Standing, Target};
 pub(crate) use fallback::Fallback;
 pub(crate) use history::{UNFLUSHED_MS, between};
+pub use members::{Cluster, Member};
 pub use next::Next;
 pub use orders::{Health, Order, Question, Report, Wish};
 pub use progress::{Progress, ProgressReport};

@@ -31,6 +31,7 @@ pub(crate) mod usage;
 pub(crate) mod warning;
 pub(crate) mod watch;
 
+pub use managed::members::lease_name;
 pub use managed::{Arrival, ManagedService, Obstacle};
 pub use state::{ServiceState, Services};
 pub use warning::LimitWarning;

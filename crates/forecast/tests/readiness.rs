@@ -758,7 +758,7 @@ fn a_lease_must_outlast_an_election() {
         let lease = cluster.state.trusted_lease("db").unwrap();
         let mut seen = lease.seen().clone();
         (seen.number, seen.has_successor) = (lease.number(), true);
-        for (keeper, region) in seen.keepers.iter_mut().zip(lease.regions()) {
+        for (keeper, region) in seen.keepers.iter_mut().zip(lease.names()) {
             let status = keeper.get_or_insert_default();
             (status.keeper.region, status.permit) = (region.clone(), lease.permit().cloned());
             (status.is_open, status.is_listening) = (true, true);

@@ -2,7 +2,7 @@
 
 use crate::permit::{Grant, KeeperId, Permit};
 use crate::report::{Report, Status};
-use crate::sides::Sides;
+use crate::sides::{Sides, region_of};
 
 /// What the kernel does with the protected ports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -28,7 +28,8 @@ pub struct Keeper {
     id: KeeperId,
     permit: Option<Permit>,
     promised_ms: u64,
-    holder_answers: Option<bool>,
+    /// The holders that answered clients when they got their last promises.
+    serving: Option<Sides>,
     timer_ms: Option<u64>,
 }
 
@@ -36,7 +37,7 @@ impl Keeper {
     /// Starts with the permit in the journal. An earlier process may have promised a moment ago.
     pub fn start(id: KeeperId, permit: Option<Permit>, now_ms: u64) -> Keeper {
         let timer_ms = permit.as_ref().and_then(|permit| timer_for(permit, &id));
-        Keeper { id, permit, promised_ms: now_ms, holder_answers: None, timer_ms }
+        Keeper { id, permit, promised_ms: now_ms, serving: None, timer_ms }
     }
 
     /// Who it is.
@@ -62,7 +63,8 @@ impl Keeper {
         let permit = self.permit.as_ref().filter(|permit| permit.grant != Grant::Released);
         let keepers =
             permit.filter(|permit| permit.side_of(&self.id).is_some()).map(|permit| &*permit.keepers);
-        keepers.into_iter().flatten().filter(|keeper| keeper.region != self.id.region && !keeper.is_vacant())
+        let is_other = |keeper: &KeeperId| region_of(&keeper.region) != region_of(&self.id.region);
+        keepers.into_iter().flatten().filter(move |keeper| is_other(keeper) && !keeper.is_vacant())
     }
 
     /// The length of the timer to start before the next request.
@@ -73,7 +75,7 @@ impl Keeper {
     /// Whether it has a timed permit, whose holder could close once this keeper is gone.
     pub fn is_relied_on(&self) -> bool {
         self.permit.as_ref().is_some_and(|permit| {
-            let is_needed = |side| side == permit.holder || permit.candidates.contains(side);
+            let is_needed = |side| (permit.holders() | permit.candidates).contains(side);
             matches!(permit.grant, Grant::Timed(_)) && permit.side_of(&self.id).is_some_and(is_needed)
         })
     }
@@ -88,7 +90,7 @@ impl Keeper {
                 ..host
             },
             quiet_ms: now_ms.saturating_sub(self.promised_ms),
-            holder_answers: self.holder_answers,
+            holder_answers: self.serving.map(|serving| !serving.is_empty()),
             addressee: None,
             lapses: Vec::new(),
             gaps: Vec::new(),
@@ -105,8 +107,10 @@ impl Keeper {
         let is_meant = addressee.as_ref().is_none_or(|region| *region == self.id.region);
         self.peers().find(|peer| is_meant && peer.is_continued_by(&asking.keeper))?;
         let permit = self.permit.clone().filter(|permit| permit.suits(asking))?;
-        if permit.renews(&asking.keeper) {
-            (self.promised_ms, self.holder_answers) = (now_ms, Some(asking.answers_clients()));
+        if let Some(side) = permit.side_of(&asking.keeper).filter(|side| permit.grants(*side)) {
+            let (others, own) = (self.serving.unwrap_or_default() & permit.holders(), Sides::from(side));
+            (self.promised_ms, self.serving) =
+                (now_ms, Some((others - own) | own.filter(|_| asking.answers_clients())));
         }
         Some(permit)
     }
@@ -168,7 +172,7 @@ impl Keeper {
     /// Notes that the kernel and the journal have this permit.
     pub fn adopt(&mut self, permit: Permit) {
         if self.permit.as_ref().is_some_and(|own| own.holder != permit.holder) {
-            self.holder_answers = None;
+            self.serving = None;
         }
         self.permit = Some(permit);
     }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::lease::Lease;
 use crate::permit::{Grant, Permit};
 use crate::report::{Fault, Lapse, Report, Status};
-use crate::sides::{PerSide, Side, Sides};
+use crate::sides::{PerSide, Side, Sides, region_of};
 use crate::{CONFIRM_TIMEOUT_MS, HEARD_TIMEOUT_MS, MARGIN_MS, RENEW_INTERVAL_MS};
 
 /// The state of the last promises of the leader and the candidates.
@@ -96,7 +96,7 @@ impl Leader {
 
     /// Answers a keeper. A quorum must have confirmed the leader and the lease since the request came.
     pub fn answer(&mut self, lease: &Lease, status: &Status, now_ms: u64) -> Option<Permit> {
-        lease.side_in(&status.keeper.region)?;
+        lease.named(&status.keeper.region)?;
         let permit = lease.permit().filter(|permit| permit.suits(status))?;
         if permit.renews(&status.keeper) {
             (self.promised_ms, self.is_assumed, self.run_out_ms) = (now_ms, false, None);
@@ -106,8 +106,8 @@ impl Leader {
 
     /// Notes a keeper's report. That promises nothing, so it needs no quorum.
     pub fn hear(&mut self, lease: &Lease, mut report: Report, now_ms: u64) {
-        let Some(side) = lease.side_in(&report.status.keeper.region) else { return };
-        let region = &lease.regions()[side];
+        let Some(side) = lease.named(&report.status.keeper.region) else { return };
+        let region = &lease.names()[side];
         self.reports.retain(|_, (at_ms, _)| now_ms < *at_ms + HEARD_TIMEOUT_MS);
         self.unconfirmed.retain(|region, _| self.reports.contains_key(region));
         let bound =
@@ -145,9 +145,9 @@ impl Leader {
         self.reports.retain(|_, (at_ms, report)| !is_revoked(&report.status.keeper.name, *at_ms));
     }
 
-    /// When the keeper in a region has last reported.
+    /// When a keeper in a region has last reported.
     pub fn heard_ms(&self, region: &str) -> Option<u64> {
-        self.reports.get(region).map(|(at_ms, _)| *at_ms)
+        self.reports.iter().filter(|(name, _)| region_of(name) == region).map(|(_, (at_ms, _))| *at_ms).max()
     }
 
     /// The lapses of all sides, once keepers and agents have had the time to find this leader.
@@ -175,7 +175,7 @@ impl Leader {
         let known = lease.seen();
         // Keepers need a moment to find a new leader.
         let is_new = now_ms < self.began_ms + HEARD_TIMEOUT_MS;
-        let heard = |side: Side| self.heard(&lease.regions()[side], now_ms);
+        let heard = |side: Side| self.heard(&lease.names()[side], now_ms);
         let keepers = lease.sides().iter().map(|side| {
             let inherited = if is_new { known.keepers[side].as_ref() } else { None };
             heard(side).map(|(_, report)| &report.status).or(inherited).cloned()
@@ -185,19 +185,22 @@ impl Leader {
         let Some(permit) = lease.permit() else { return (seen, 0) };
         let bound = |side: Side| heard(side).filter(|(_, report)| lease.is_bound(&report.status));
 
-        let direct = heard(permit.holder).map(|(_, report)| report.status.answers_clients());
+        let holders = permit.holders();
+        let direct =
+            holders.iter().filter_map(heard).map(|(_, report)| report.status.answers_clients()).max();
         let relayed = permit.others().iter().filter_map(bound).filter_map(|(age_ms, report)| {
             Some((report.quiet_ms.saturating_add(age_ms), report.holder_answers?))
         });
         let relayed = relayed.filter(|(quiet_ms, _)| *quiet_ms < HEARD_TIMEOUT_MS).min();
-        seen.holder_answers = direct.or(relayed.map(|(_, answers)| answers)).or(if is_new {
+        let relayed = relayed.filter(|_| holders.iter().any(|side| heard(side).is_none()));
+        seen.holder_answers = direct.max(relayed.map(|(_, answers)| answers)).or(if is_new {
             known.holder_answers
         } else {
             None
         });
 
         // A holder that has just died must keep its timer.
-        if bound(permit.holder).is_some_and(|(age_ms, _)| age_ms <= RENEW_INTERVAL_MS) {
+        if lease.has_whole_holder(|side| bound(side).is_some_and(|(age_ms, _)| age_ms <= RENEW_INTERVAL_MS)) {
             let is_fit = |side: Side, status: &Status| {
                 // The keeper of a fallback that has just become a copy may not have opened it yet.
                 let answers = status.answers_clients()
@@ -206,16 +209,17 @@ impl Leader {
                         && status.permit.as_ref().is_some_and(|own| !own.opens(side));
                 lease.is_bound(status) && answers && status.fault.is_none()
             };
-            let fit = ((permit.followers | lease.fallbacks) - permit.holder).filter(|side| {
+            let fit = ((permit.followers | lease.fallbacks) - holders).filter(|side| {
                 seen.keepers[side].as_ref().is_some_and(|status| is_fit(side, status)) && can_take_over(side)
             });
             // A further candidate that the holder cannot reach would make it depend on the leader.
-            let missed = bound(permit.holder).map_or(&[][..], |(_, report)| &report.status.missed);
-            let is_reached =
-                |side: Side| lease.regions().len() == 2 || !missed.contains(&lease.regions()[side]);
+            let missed = holders.iter().filter_map(bound).flat_map(|(_, report)| &report.status.missed);
+            let is_reached = |side: Side| {
+                lease.names().len() == 2 || missed.clone().all(|name| *name != lease.names()[side])
+            };
             let fit = fit.filter(|side| permit.candidates.contains(side) || is_reached(side));
             let stays = |side: Side| bound(side).is_none_or(|(_, report)| !report.is_leaving);
-            let fit = fit.filter(|side| stays(side) && stays(permit.holder));
+            let fit = fit.filter(|side| stays(side) && holders.iter().all(stays));
             seen.set_fit(fit, permit.others());
         } else {
             (seen.has_successor, seen.unfit) = (known.has_successor, known.unfit);

@@ -21,7 +21,7 @@ pub use leader::{Leader, Observation, Promises};
 pub use lease::{Lease, Ports, Progress};
 pub use permit::{Grant, KeeperId, Permit};
 pub use report::{Coverage, Fault, Lapse, Opening, Report, Status};
-pub use sides::{PerSide, Side, Sides};
+pub use sides::{PerSide, Side, Sides, member_name, region_of};
 
 /// How often a keeper asks the leader and the other keepers.
 pub const RENEW_INTERVAL_MS: u64 = 1000;

@@ -4,7 +4,7 @@ use baton_plan::stored::since_6;
 use serde::{Deserialize, Serialize};
 
 use crate::report::Status;
-use crate::sides::{PerSide, Side, Sides};
+use crate::sides::{PerSide, Side, Sides, members};
 
 /// No keeper has a journal with this id.
 const NO_JOURNAL: &str = "none";
@@ -13,7 +13,7 @@ const NO_JOURNAL: &str = "none";
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct KeeperId {
-    /// The region of its side.
+    /// The region of its side, or the [name of its member](crate::member_name).
     pub region: String,
     /// The random id of its journal.
     pub journal: String,
@@ -128,13 +128,18 @@ impl Permit {
         }
     }
 
-    /// All sides but the holder.
-    pub fn others(&self) -> Sides {
-        self.keepers.sides() - self.holder
+    /// The holder, or all of its members.
+    pub fn holders(&self) -> Sides {
+        members(self.names(), self.holder)
     }
 
-    /// The region of each side.
-    pub fn regions(&self) -> impl Iterator<Item = &String> {
+    /// All sides but the holder.
+    pub fn others(&self) -> Sides {
+        self.keepers.sides() - self.holders()
+    }
+
+    /// The name of each side or member.
+    pub fn names(&self) -> impl Iterator<Item = &String> + Clone {
         self.keepers.iter().map(|keeper| &keeper.region)
     }
 
@@ -150,7 +155,7 @@ impl Permit {
 
     /// Whether a side may serve.
     pub fn grants(&self, side: Side) -> bool {
-        side == self.holder && matches!(self.grant, Grant::Untimed | Grant::Timed(_))
+        self.holders().contains(side) && matches!(self.grant, Grant::Untimed | Grant::Timed(_))
     }
 
     /// Whether a side may serve, or answer as a copy.

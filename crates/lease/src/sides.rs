@@ -5,8 +5,30 @@ use std::ops::{BitAnd, BitOr, Deref, DerefMut, Sub};
 use baton_plan::stored::Since;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// A side, counted from 0 in the order of the regions' names.
+/// A side, counted from 0 in the order of the regions' names. Each member of a side has a number of its own, and any of these stands for the side.
 pub type Side = usize;
+
+const MEMBER_MARK: char = '/';
+
+/// The name of a member in a lease. A side without members has the name of its region.
+pub fn member_name(region: &str, member: &str) -> String {
+    format!("{region}{MEMBER_MARK}{member}")
+}
+
+/// The region in such a name.
+pub fn region_of(name: &str) -> &str {
+    name.split_once(MEMBER_MARK).map_or(name, |(region, _)| region)
+}
+
+/// Those of the names that have the same region as the one of this side.
+pub(crate) fn members<'a>(names: impl Iterator<Item = &'a String> + Clone, side: Side) -> Sides {
+    match names.clone().nth(side).filter(|name| name.contains(MEMBER_MARK)) {
+        Some(own) => {
+            names.zip(0..).filter(|(name, _)| region_of(name) == region_of(own)).map(|(_, one)| one).collect()
+        }
+        None => side.into(),
+    }
+}
 
 /// A set of sides.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]

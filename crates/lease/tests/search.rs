@@ -43,6 +43,9 @@ enum Broken {
     OneKeeperOpensAfterBoot,
     RestoreWaitsForTwo,
     RestoreIgnoresOtherSides,
+    OneMemberEndsThePermit,
+    OneMemberTimesThePermit,
+    MembersRenewEachOther,
 }
 
 /// How the search begins. The first side serves, and the others follow.
@@ -54,6 +57,12 @@ enum Start {
     /// A third side has joined the pair, and is about to become a candidate. The backup does not know it.
     Joining,
     Three,
+    /// The first side has two members, and the other has one.
+    Members,
+    /// The same, and the permit is about to become timed.
+    UntimedMembers,
+    /// Both sides have two members.
+    Clusters,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Hash)]
@@ -179,11 +188,17 @@ impl Host {
 
 impl Search {
     fn new(broken: Option<Broken>, start: Start, budget: Budget) -> Search {
-        let regions = ["a", "b", "c"].map(str::to_owned);
-        let regions = &regions[..if matches!(start, Start::Joining | Start::Three) { 3 } else { 2 }];
+        let names = match start {
+            Start::Untimed | Start::Pair => "a b",
+            Start::Joining | Start::Three => "a b c",
+            Start::Members | Start::UntimedMembers => "a/1 a/2 b/1",
+            Start::Clusters => "a/1 a/2 b/1 b/2",
+        };
+        let regions = &Vec::from_iter(names.split(' ').map(str::to_owned))[..];
         let hosts = regions.iter().map(|region| {
             let id = KeeperId::new(region.clone(), String::new(), String::new(), String::new());
-            let (keeper, is_writer) = (Keeper::start(id.clone(), None, START_MS), id.region == "a");
+            let (keeper, is_writer) =
+                (Keeper::start(id.clone(), None, START_MS), region_of(&id.region) == "a");
             Host {
                 id,
                 keeper,
@@ -211,8 +226,8 @@ impl Search {
             left: budget,
         };
         let claim = match start {
-            Start::Pair | Start::Three => Lease::claim_with_fallbacks,
             Start::Untimed | Start::Joining => Lease::claim,
+            _ => Lease::claim_with_fallbacks,
         };
         let sound = Search { broken: None, start: world.clone(), backup: world.lease.clone(), claim };
         let settle = |world: &mut World, rounds: usize| {
@@ -222,7 +237,7 @@ impl Search {
                 world.commit(seen);
             }
         };
-        settle(&mut world, if start == Start::Untimed { 2 } else { 4 });
+        settle(&mut world, if matches!(start, Start::Untimed | Start::UntimedMembers) { 2 } else { 4 });
         let backup = world.lease.clone();
         if start == Start::Joining {
             world.lease.set_sides(regions, 0);
@@ -232,7 +247,9 @@ impl Search {
             assert!(world.lease.permit().unwrap().candidates.contains(2));
         }
         let witnesses = match start {
-            Start::Untimed => &[][..],
+            Start::Untimed | Start::UntimedMembers => &[][..],
+            Start::Members => &[2],
+            Start::Clusters => &[2, 3],
             Start::Pair | Start::Joining => &[1],
             Start::Three => &[1, 2],
         };
@@ -254,7 +271,7 @@ impl Search {
         {
             report.status.permit = world.lease.permit().cloned();
         }
-        if self.breaks(Broken::RestoreIgnoresOtherSides) && world.lease.regions().len() == 2 {
+        if self.breaks(Broken::RestoreIgnoresOtherSides) && world.lease.names().len() == 2 {
             report.status.supports_more_sides = false;
         }
         (Timer { began_ms: world.now_ms, lasts_ms: keeper.timer_ms() }, report)
@@ -277,6 +294,9 @@ impl Search {
         };
         let replies = peers.iter().filter_map(|asked| {
             let region = &world.hosts[asked].id.region;
+            if self.breaks(Broken::MembersRenewEachOther) && world.is_same_side(side, asked) {
+                return Some((None, world.hosts[asked].keeper.permit()?.clone()));
+            }
             report.addressee =
                 Some(world.hosts[side].keeper.peers().find(|peer| peer.region == *region)?.region.clone());
             let reached = match self.breaks(Broken::OneKeeperCountsTwice) {
@@ -348,9 +368,18 @@ impl Search {
 
     fn observe(&self, world: &World) -> Observation {
         let is_fit = |side: Side| {
-            world.hosts.iter().any(|host| host.is_fit && host.id.region == world.lease.regions()[side])
+            world.hosts.iter().any(|host| host.is_fit && host.id.region == world.lease.names()[side])
         };
-        world.leader.observe(&world.lease, is_fit, world.now_ms).0
+        let mut seen = world.leader.observe(&world.lease, is_fit, world.now_ms).0;
+        let permit = world.lease.permit();
+        let is_shared = match permit.map(|permit| permit.grant) {
+            Some(Grant::Revoked) => self.breaks(Broken::OneMemberEndsThePermit),
+            _ => self.breaks(Broken::OneMemberTimesThePermit),
+        };
+        if is_shared && let [Some(first), Some(second), ..] = &mut seen.keepers[..] {
+            second.permit.clone_from(&first.permit);
+        }
+        seen
     }
 
     fn restart(&self, world: &mut World, side: Side) {
@@ -419,7 +448,7 @@ impl Search {
                     |other: &Side| *other != side && world.hosts[*other].journal.as_ref() == Some(permit);
                 (0..world.hosts.len()).find(knows)?;
                 self.reboot(world, side);
-                let place = world.place(side)?;
+                let place = world.sole_place(side)?;
                 world.lease.note_power_off(place, 0);
             }
             Disturbance::LoseJournal(side) => {
@@ -438,7 +467,7 @@ impl Search {
             }
             Disturbance::ReplaceHost(side) => {
                 let place = world
-                    .place(side)
+                    .sole_place(side)
                     .filter(|place| world.claimed.is_none() && world.lease.can_vacate(*place))?;
                 world.lease.vacate(place, 0);
                 world.lease.declare_off(place, 0);
@@ -487,8 +516,9 @@ impl Search {
             Disturbance::ChangeFitness(side) => world.hosts[side].is_fit ^= world.hosts.len() > 2,
             // The engine refuses this during a move.
             Disturbance::RemoveSide(side) => {
-                let mut regions = world.lease.regions().to_vec();
-                regions.remove(world.place(side).filter(|_| regions.len() > 2 && world.claimed.is_none())?);
+                let mut regions = world.lease.names().to_vec();
+                regions
+                    .remove(world.sole_place(side).filter(|_| regions.len() > 2 && world.claimed.is_none())?);
                 world.lease.set_sides(&regions, 0);
             }
         }
@@ -500,8 +530,8 @@ impl World {
     /// The lease only records its times, so one time for all keeps the search small.
     fn commit(&mut self, seen: Observation) {
         self.lease.observe(seen, 0, 0);
-        let writers = Vec::from_iter((0..self.hosts.len()).filter(|side| self.hosts[*side].is_writer));
-        if let [writer] = writers[..]
+        let writers = Sides::from_iter((0..self.hosts.len()).filter(|side| self.hosts[*side].is_writer));
+        if let Some(writer) = writers.iter().next().filter(|_| !self.has_two_sides(writers))
             && let Some(place) = self.place(writer)
         {
             self.lease.enroll(place, 0);
@@ -509,12 +539,35 @@ impl World {
     }
 
     fn has_two_writers(&self) -> bool {
-        self.hosts.iter().filter(|host| host.is_writer && host.is_open(self.now_ms)).count() > 1
+        let serves = |side: &Side| self.hosts[*side].is_writer && self.hosts[*side].is_open(self.now_ms);
+        self.has_two_sides((0..self.hosts.len()).filter(serves).collect())
+    }
+
+    fn has_two_sides(&self, hosts: Sides) -> bool {
+        hosts.iter().any(|one| hosts.iter().any(|other| !self.is_same_side(one, other)))
+    }
+
+    fn is_same_side(&self, one: Side, other: Side) -> bool {
+        region_of(&self.hosts[one].id.region) == region_of(&self.hosts[other].id.region)
+    }
+
+    /// Any member of a side can be its writer.
+    fn set_writer(&mut self, side: Side, is_writer: bool) {
+        for member in Sides::from_iter(0..self.hosts.len()).filter(|one| self.is_same_side(one, side)).iter()
+        {
+            self.hosts[member].is_writer = is_writer;
+        }
     }
 
     /// The number of a host's side in the lease.
     fn place(&self, side: Side) -> Option<Side> {
-        self.lease.side_in(&self.hosts[side].id.region)
+        self.lease.named(&self.hosts[side].id.region)?;
+        self.lease.side_in(region_of(&self.hosts[side].id.region))
+    }
+
+    /// The same for what only a side without members can have.
+    fn sole_place(&self, side: Side) -> Option<Side> {
+        self.place(side).filter(|_| self.hosts[side].id.region == region_of(&self.hosts[side].id.region))
     }
 }
 
@@ -552,11 +605,11 @@ impl Model for Search {
             let others = Sides::from_iter(0..world.hosts.len()) - side;
             let single = others.iter().map(Sides::from).filter(|one| *one != others);
             // Only the holder needs several answers to one request.
-            let is_holder = world.hosts[side]
-                .journal
-                .as_ref()
-                .is_some_and(|own| own.keepers[own.holder].region == world.hosts[side].id.region);
-            let all = Some(others).filter(|_| is_holder || world.hosts.len() == 2);
+            let is_holder = world.hosts[side].journal.as_ref().is_some_and(|own| {
+                own.holders().iter().any(|one| own.keepers[one].region == world.hosts[side].id.region)
+            });
+            let all = Some(others.filter(|other| !world.is_same_side(side, other)))
+                .filter(|_| is_holder || world.hosts.len() == 2);
             for source in single.chain(all).map(Source::Peers).chain([Source::Leader]) {
                 events.push(Event::Renew(side, source));
                 disturbances.extend([LateRequest(side, source), LateAnswer(side, source)]);
@@ -583,6 +636,9 @@ impl Model for Search {
                 world.left.waits = world.left.waits.checked_sub(1)?;
                 world.now_ms += LASTS_MS + MARGIN_MS;
             }
+            Event::Claim(side) | Event::Rebuild(side) if side > 0 && world.is_same_side(side - 1, side) => {
+                return None;
+            }
             Event::Claim(side)
                 if world.claimed == Some(side)
                     || world.lease.handover(world.place(side)?) == Progress::Done =>
@@ -592,6 +648,7 @@ impl Model for Search {
             // Two witnesses are alike, so the first move needs to try only one.
             Event::Claim(1)
                 if self.start.lease.witnesses().contains(2)
+                    && self.start.lease.witnesses().contains(1)
                     && world.left.claims == self.start.left.claims =>
             {
                 return None;
@@ -611,7 +668,10 @@ impl Model for Search {
                     .lease
                     .permit()
                     .filter(|permit| permit.holder != place && permit.grants(permit.holder))?;
-                world.hosts[side].is_writer &= self.breaks(Broken::OpensWithoutFollowing);
+                world.set_writer(
+                    side,
+                    world.hosts[side].is_writer && self.breaks(Broken::OpensWithoutFollowing),
+                );
                 world.lease.note_following(place, 0);
                 if world.hosts.len() > 2 && world != *before {
                     world.left.rebuilds = world.left.rebuilds.checked_sub(1)?;
@@ -634,7 +694,7 @@ impl Model for Search {
         };
         if let Some(side) = world.claimed.filter(|side| world.place(*side).is_some_and(may_begin)) {
             world.claimed = None;
-            world.hosts[side].is_writer = true;
+            world.set_writer(side, true);
         }
         (world != *before).then_some(world)
     }
@@ -739,6 +799,17 @@ fn a_third_keeper_that_joins_opens_no_second_writer() {
     search_three(Start::Joining);
 }
 
+#[test]
+fn members_never_open_two_sides() {
+    search_three(Start::Members);
+    assert_eq!(search(None, Start::UntimedMembers, budget(0, 1, 1)), None);
+    let stories = if std::env::var_os("BATON_SOAK").is_some() { 300_000 } else { 1000 };
+    assert_eq!(
+        [Start::UntimedMembers, Start::Clusters].map(|start| wander(None, start, stories)),
+        [None, None]
+    );
+}
+
 fn search_three(start: Start) {
     let is_soak = std::env::var_os("BATON_SOAK").is_some();
     // A disturbance while a side joins is a pair of faults. The random stories are the sample of those.
@@ -776,6 +847,9 @@ fn each_rule_is_needed() {
         (ActivatesBeforeConfirmation, Pair, budget(1, 2, 0)),
         (OneKeeperOpensAfterBoot, Joining, budget(1, 1, 0)),
         (RestoreIgnoresOtherSides, Joining, budget(1, 1, 0)),
+        (OneMemberEndsThePermit, Members, budget(0, 1, 0)),
+        (OneMemberTimesThePermit, UntimedMembers, budget(0, 1, 1)),
+        (MembersRenewEachOther, Members, budget(0, 1, 1)),
     ] {
         require_rule(&mut stored, (broken, start, budget), || search(Some(broken), start, budget));
     }

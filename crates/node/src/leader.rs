@@ -17,6 +17,7 @@ mod hosts;
 pub(crate) mod keepers;
 mod maintenance;
 mod measurements;
+mod members;
 mod objectives;
 pub(crate) mod outdated;
 mod pace;

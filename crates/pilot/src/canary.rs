@@ -124,7 +124,7 @@ impl<'a> Results<'a> {
         (missing > 0).then(|| {
             let name = self.name;
             let text = format!(
-                "{name} lacks {missing} of the writes that it had confirmed to its canary, although Baton expected no loss. A server had not kept them on its disk, or has got older data"
+                "{name} lacks {missing} of the writes that it had confirmed to its canary, although Baton expected no loss. A server has not kept them on its disk, has got older data, or has been replaced by a member that lacked them"
             );
             concern(true, text, Next::Show(name))
         })

@@ -160,7 +160,13 @@ impl<'a> Facts<'a> {
     }
 
     pub(crate) fn is_overdue(&self) -> bool {
-        self.outage_ms() >= MINUTE_MS
+        self.outage_ms() >= self.service.healing_ms(self.primary).unwrap_or(MINUTE_MS)
+    }
+
+    /// Whether the side of the primary may still get another leader by itself.
+    pub(crate) fn is_healing(&self) -> bool {
+        let is_demoted = matches!(self.service.role(self.primary), Some(Role::Stopped | Role::Standby));
+        self.service.file.has_members() && !self.is_overdue() && !is_demoted && !self.has_lost_data()
     }
 
     /// For how long the primary has not been known to serve.

@@ -117,6 +117,7 @@ fn of_servers<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
         all.extend(examination::concerns(facts));
         all.extend(of_sides(facts, facts.others(), risks::no_successor));
         all.extend(of_sides(facts, facts.others(), risks::crashing_copy));
+        all.extend(of_sides(facts, facts.regions(), risks::sick_members));
         all.extend(of_sides(facts, facts.others(), risks::slow_successor));
         all.extend(risks::while_serving(facts));
     }
@@ -209,7 +210,10 @@ fn of_keepers(facts: &Facts<'_>) -> Vec<Concern> {
     let concerns = facts.state.keeper_problems(facts.service.name).into_iter().map(|problem| {
         let heard = problem.region.as_ref().and_then(|region| facts.service.lease_of(region));
         let is_replaced = heard.is_some_and(|(lease, side)| {
-            lease.seen().keepers[side].is_some() && lease.keeper(side).is_none()
+            lease
+                .members(side)
+                .iter()
+                .any(|one| lease.seen().keepers[one].is_some() && lease.member_keeper(one).is_none())
         });
         let mut one =
             concern(is_replaced || has_foreign_permit(facts), problem.what, Next::Command(problem.next));

@@ -136,6 +136,9 @@ fn may_return(facts: &Facts<'_>) -> bool {
     if !service.has_keeper(primary) && facts.has_data() || facts.ports(primary) == Ports::RunOut {
         return false;
     }
+    if facts.is_healing() && facts.holds_permit(primary) {
+        return true;
+    }
     // A host that has just come back may still have all data, however long it was away.
     let has_booted = facts.has_data()
         && facts.now_ms < facts.ports_since_ms() + BOOT_MS

@@ -324,7 +324,7 @@ impl World {
         let service = self.state.managed("shop", self.now()).expect("a service");
         let is_fenced = service.lease.and_then(|lease| Some((lease, lease.permit()?.holder))).is_some_and(
             |(lease, holder)| {
-                !self.hosts[side_in(&lease.regions()[holder])].keeper.is_open(self.now_ms)
+                !self.hosts[side_in(&lease.names()[holder])].keeper.is_open(self.now_ms)
                     && !matches!(lease.ending(holder), Progress::Blocked(_))
             },
         );
@@ -517,7 +517,7 @@ impl World {
                     .trusted_lease("shop")
                     .and_then(|lease| lease.foreign_permit())
                     .expect("a permit");
-                let sides = Vec::from_iter(permit.regions().map(|region| side_in(region)));
+                let sides = Vec::from_iter(permit.names().map(|region| side_in(region)));
                 self.sides().for_each(|side| self.hosts[side].is_removed = !sides.contains(&side));
                 self.register_database();
             }

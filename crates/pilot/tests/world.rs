@@ -423,7 +423,7 @@ impl World {
     fn lead(&mut self) {
         if let Some(lease) = self.state.trusted_lease("shop") {
             let is_fit = |side: usize| {
-                baton_pilot::can_take_over(&self.state, "shop", &lease.regions()[side], self.now())
+                baton_pilot::can_take_over(&self.state, "shop", &lease.names()[side], self.now())
                     == Some(true)
             };
             let (seen, closed_for_ms) = self.leader.observe(lease, is_fit, self.now_ms);

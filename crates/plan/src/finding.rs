@@ -12,6 +12,8 @@ pub const OUTPUT: &str = "findings";
 pub const PORTS: &str = "ports";
 /// The name of a finding about a program that leads clients around the keeper, and whose port the keeper may not simply close.
 pub const RELAY: &str = "relay";
+/// The name of a finding about members of a side that its file lacks, so that no keeper fences them.
+pub const UNLISTED: &str = "unlisted-members";
 /// The name of a finding that makes Baton call `guard`.
 pub const BOOT_GUARD: &str = "boot-guard";
 /// The name of a finding about another program that fails the server over. Baton refuses a new service with it.
@@ -22,7 +24,7 @@ pub const DIFFERENCES: &str = "differences";
 pub const PRIVILEGES: &str = "privileges";
 /// The name of a note whose objects are the findings for which Baton could not look.
 pub const NOT_EXAMINED: &str = "not-examined";
-/// The parameter of `examine` that is `true` if Baton does not manage the service yet. Only [`RIVAL`] and [`PRIVILEGES`] count then.
+/// The parameter of `examine` that is `true` if Baton does not manage the service yet. Only [`RIVAL`], [`PRIVILEGES`] and the kind `unfit` count then.
 pub const IS_NEW: &str = "is-new";
 
 const MAX_FINDINGS: usize = 32;
@@ -160,7 +162,7 @@ impl Finding {
 
     /// Whether it names a way on which clients could write to a side that its keeper has closed.
     pub fn is_gap(&self) -> bool {
-        [PORTS, RELAY].contains(&self.name.as_str())
+        [PORTS, RELAY, UNLISTED].contains(&self.name.as_str())
     }
 
     /// Its text, and how a file accepts it.

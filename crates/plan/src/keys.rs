@@ -27,7 +27,7 @@ pub(crate) use file::{
     STEP_TEMPLATE, TEMPLATE_SPEC,
 };
 pub(crate) use kinds::{BARRIER, CHILD, FOR_EACH, IN_MODE, ON_FAILURE, VARIANT};
-pub(crate) use managed::{COMMANDS, MANAGED_NAME, MANAGED_OBJECTIVES, POOLER, SIDE, VERB};
+pub(crate) use managed::{COMMANDS, MANAGED_NAME, MANAGED_OBJECTIVES, MEMBER, POOLER, SIDE, VERB};
 pub(crate) use native::{DNS, FAULT, HAPROXY, HTTP, POSTGRES, SECRET_COMMAND};
 pub(crate) use people::{APPROVAL, MANUAL};
 pub(crate) use ready::{READY_CHECK, READY_SETTINGS};

@@ -6,6 +6,7 @@ mod dns;
 mod driver;
 mod host_changes;
 mod legacy;
+mod members;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -14,6 +15,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::dns::{DNS_KEY, DNS_NAME, DnsName, PROVES};
 pub use self::driver::{Capability, Driver};
+pub use self::members::{MEMBERS, NEXT_LEADER, PEERS};
 use crate::plan::{Plan, Probe};
 use crate::stored::{since_7, since_8};
 
@@ -110,6 +112,9 @@ pub struct Managed {
     /// Baton only reports what it would have done. It has no plans, and its verbs only read.
     #[serde(default, with = "since_8")]
     pub is_watched: bool,
+    /// The servers of all sides, if each side is a cluster that elects its own leader. `sides` then has the first of each.
+    #[serde(default, with = "since_8")]
+    pub members: Vec<ManagedSide>,
 }
 
 /// The verbs of a rescue, and its time. Both verbs have the parameters of `status`, and those named `RESCUE_…`.
@@ -268,6 +273,7 @@ impl Verb {
 
     /// The verb of a step of a generated plan.
     pub fn of_step(name: &str) -> Option<Verb> {
+        let name = name.split_once('-').map_or(name, |(verb, _)| verb);
         Verb::STEPS.into_iter().find(|(step, _)| *step == name).map(|(_, verb)| verb)
     }
 
@@ -348,6 +354,7 @@ impl Managed {
         self.locate.is_some()
             || self.has_running_spares
             || self.is_watched
+            || self.has_members()
             || !self.has_data() && self.examine.is_some()
     }
 
@@ -378,7 +385,15 @@ impl Managed {
 
     /// The parameters of `status` on a side.
     pub fn values(&self, side: &ManagedSide, primary: Option<&str>) -> BTreeMap<String, String> {
-        let primary = primary.and_then(|region| self.side(region));
+        self.values_beside(side, primary.and_then(|region| self.side(region)))
+    }
+
+    /// The same with the primary's server, which can be any of its members.
+    pub fn values_beside(
+        &self,
+        side: &ManagedSide,
+        primary: Option<&ManagedSide>,
+    ) -> BTreeMap<String, String> {
         let of_primary = ["host", "port"].map(|name| {
             let value = primary.and_then(|primary| primary.values.get(name));
             (format!("primary-{name}"), value.cloned().unwrap_or_default())

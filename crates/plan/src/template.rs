@@ -49,6 +49,11 @@ pub trait Catalogue {
         Ok((format!("{region}-1"), format!("{region}.invalid")))
     }
 
+    /// The address of a host that has joined. Without a cluster, it is a placeholder.
+    fn address(&self, host: &str) -> Option<String> {
+        Some(format!("{host}.invalid"))
+    }
+
     /// The agent of a pooler that has the name of an agent or of a region.
     ///
     /// # Errors

@@ -35,6 +35,8 @@ pub fn format_receipt(outage: &Outage) -> String {
     let mut text = parts.join("; ");
     if outage.has_promoted && !outage.further_losses.is_empty() {
         text += &format!(", apart from {}", outage.further_losses.join(" and "));
+    } else if outage.runs.is_empty() && !outage.further_losses.is_empty() {
+        text += &format!("; lost were {}", outage.further_losses.join(" and "));
     }
     text
 }

@@ -11,7 +11,7 @@ use std::time::{Duration, SystemTime};
 use std::{fs, io};
 
 use anyhow::{Context, bail, ensure};
-use baton_lease::{Gate, Grant, Opening, Permit};
+use baton_lease::{Gate, Grant, Opening, Permit, region_of};
 use baton_plan::stored;
 use baton_storage::codec::{self, Record};
 use baton_storage::file::{named, sync_folder, write_durably};
@@ -164,7 +164,8 @@ pub(super) fn unnamed_services(
         journaled_services(data_dir)?.iter().filter(|service| !config.protected.contains_key(*service))
     {
         let files = Files::of(data_dir, service);
-        let has_lease = |journal: &Journal| journal.region == config.region && journal.is_enrolled();
+        let has_lease =
+            |journal: &Journal| region_of(&journal.region) == config.region && journal.is_enrolled();
         let Some(mut journal) = super::log_failure(service, files.read()).filter(has_lease) else { continue };
         // A port that the flags give to another service has left this one.
         let taken = Vec::from_iter(config.protected.values().chain(config.forgotten.get(service)).flatten());
@@ -234,12 +235,13 @@ pub fn list(data_dir: &Path) -> anyhow::Result<Vec<Protection>> {
             Files::of(data_dir, &service).read()?.filter(Journal::is_enrolled)
             && !ports.is_empty()
         {
-            let side = permit.regions().position(|own| *own == region);
+            let side = permit.names().position(|own| *own == region);
             let (is_copy, is_primary) =
                 side.map(|side| (permit.followers.contains(side), permit.grants(side))).unwrap_or_default();
             let is_open =
                 Table::open(&service, &region, Vec::new()).and_then(|table| table.is_open()).unwrap_or(true);
             let is_listening = find_unlisted(ports.clone()) != ports;
+            let region = region_of(&region).to_owned();
             all.push(Protection { service, region, ports, is_copy, is_primary, is_open, is_listening });
         }
     }

@@ -10,7 +10,7 @@ use anyhow::{bail, ensure};
 use baton_api::LeasedSide;
 use baton_identity::authority::host;
 use baton_identity::credentials::Credentials;
-use baton_lease::{KeeperId, WATCH_MARK};
+use baton_lease::{KeeperId, WATCH_MARK, region_of};
 use baton_transport::local::is_local;
 use futures::future::join_all;
 use tokio::net::lookup_host;
@@ -96,7 +96,7 @@ fn take(
     id: &KeeperId,
     config: &Config,
 ) -> anyhow::Result<()> {
-    let LeasedSide { service, host, port, further_ports } = leased;
+    let LeasedSide { service, host, port, further_ports, member } = leased;
     let is_watched = service != service_of(leased);
     ensure!(is_watched || baton_plan::params::is_region(service), "its name cannot be that of a journal");
     let place = |port: &u32| {
@@ -120,11 +120,17 @@ fn take(
     }
     // The finding about a further port stays until that port is protected.
     let further = Vec::from_iter(further_ports.iter().flat_map(place));
-    let mut side = match sides.remove(service) {
-        Some(side) => side,
-        None if is_watched => Side::watch(id.clone(), service, ports.clone()),
-        None => Side::start(id.clone(), service, ports.clone(), config)?,
-    };
+    let mut id = id.clone();
+    if region_of(member) == id.region {
+        id.region.clone_from(member);
+    }
+    let mut side =
+        match sides.remove(service).filter(|side| side.is_enrolled() || side.keeper.id().region == id.region)
+        {
+            Some(side) => side,
+            None if is_watched => Side::watch(id, service, ports.clone()),
+            None => Side::start(id, service, ports.clone(), config)?,
+        };
     let learnt = side.learn(ports, u16::try_from(*port).ok(), &further);
     sides.insert(service.clone(), side);
     learnt

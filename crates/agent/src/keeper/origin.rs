@@ -97,7 +97,7 @@ pub(super) async fn renounce_copies(
         let files = Files::of(folder, &service);
         let Some(journal) = files.read().ok().flatten().filter(Journal::is_enrolled) else { return Ok(()) };
         let mut id = id.clone();
-        id.journal.clone_from(&journal.id);
+        (id.journal, id.region) = (journal.id.clone(), journal.region.clone());
         let Some(original) = journal.permit.as_ref().and_then(|permit| bound(permit, &id)) else {
             return Ok(());
         };

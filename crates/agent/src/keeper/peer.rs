@@ -8,7 +8,7 @@ use std::sync::Arc;
 use baton_api::leases_server::{Leases, LeasesServer};
 use baton_api::{RenewLeasesRequest, RenewLeasesResponse, WatchLeasesRequest, WatchLeasesResponse};
 use baton_identity::accept::{Caller, accept};
-use baton_lease::Report;
+use baton_lease::{Report, region_of};
 use futures::{Stream, StreamExt};
 use rustix::net::{Shutdown, shutdown};
 use tokio::net::{TcpListener, TcpStream};
@@ -61,7 +61,7 @@ impl Leases for Shared {
         let permits = request.into_inner().reports.into_iter().filter_map(|(service, text)| {
             let asking = serde_json::from_str::<Report>(&text).ok()?;
             let keeper = &asking.status.keeper;
-            caller.can_be_agent(&keeper.name, &keeper.region).then_some(())?;
+            caller.can_be_agent(&keeper.name, region_of(&keeper.region)).then_some(())?;
             let mut sides = self.sides();
             let own = &mut sides.get_mut(&service)?.keeper;
             let permit = own.answer(&asking, now_ms()).or_else(|| own.answer_copy(&asking))?;

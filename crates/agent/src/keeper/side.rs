@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use baton_lease::{
     Answers, Coverage, Fault, Gate, Grant, HEARD_TIMEOUT_MS, Keeper, KeeperId, Permit, RENEW_INTERVAL_MS,
-    Report, Status,
+    Report, Status, region_of,
 };
 use baton_plan::duration::describe;
 use baton_storage::log::random_id;
@@ -77,7 +77,11 @@ impl Side {
         let stored = files.read()?;
         let mut journal = match stored.clone() {
             Some(journal) if journal.region == id.region => journal,
-            Some(Journal { region, permit: Some(_), .. }) => {
+            // An enrolled keeper keeps its name in the lease, which may be that of a member.
+            Some(journal) if journal.is_enrolled() && region_of(&journal.region) == region_of(&id.region) => {
+                journal
+            }
+            Some(Journal { region, permit: Some(_), .. }) if region_of(&region) != region_of(&id.region) => {
                 bail!(
                     "{} has the journal of {service} in {region}; correct --region or --data-dir",
                     config.data_dir.display()
@@ -99,7 +103,7 @@ impl Side {
         }
         // Whoever left it has given up.
         files.take_request();
-        id.journal.clone_from(&journal.id);
+        (id.journal, id.region) = (journal.id.clone(), journal.region.clone());
         let origin = Origin::continued(files.read_origin(), &id, journal.permit.as_ref(), &config.data_dir);
         files.write_origin(&origin);
         let keeper = Keeper::start(id, journal.permit.clone(), now_ms());
@@ -246,7 +250,7 @@ impl Side {
             None => tracing::warn!(
                 service,
                 "the primary in {} depends on this keeper while no leader answers, so its ports may be fenced; start this keeper again",
-                permit.keepers[permit.holder].region
+                region_of(&permit.keepers[permit.holder].region)
             ),
         }
     }
@@ -338,7 +342,7 @@ impl Side {
     /// Whether this side has the permit or had it last, so that its copies may lack something.
     pub(super) fn has_newest_log(&self) -> bool {
         let holder = self.keeper.permit().and_then(|permit| permit.keepers.get(permit.holder));
-        holder.is_some_and(|holder| holder.region == self.journal.region)
+        holder.is_some_and(|holder| region_of(&holder.region) == region_of(&self.journal.region))
     }
 
     pub(super) fn set_senders(&mut self, senders: &[Connection]) -> anyhow::Result<()> {

@@ -9,7 +9,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 use std::ops::Range;
 use std::os::fd::OwnedFd;
 
-use baton_lease::Gate;
+use baton_lease::{Gate, region_of};
 use rustix::io::Errno;
 
 use crate::os::connections::Connection;
@@ -62,7 +62,7 @@ impl Signals {
 impl Table {
     pub(super) fn open(service: &str, region: &str, protected: Vec<SocketAddr>) -> Result<Table, Errno> {
         Ok(Table {
-            name: format!("baton-lease-{service}.{region}"),
+            name: format!("baton-lease-{service}.{}", region_of(region)),
             socket: open_socket()?,
             protected,
             flags: TABLE_OWNER | TABLE_PERSIST,

@@ -50,7 +50,10 @@ impl Statistics {
             });
             Some((key, Server { name, status, errors, sent_bytes, strikes }))
         });
-        Statistics(servers.collect())
+        // Of the members of a side, only the leader passes its check.
+        let mut servers = Vec::from_iter(servers);
+        servers.sort_by_key(|(_, server)| server.status.starts_with("UP"));
+        Statistics(servers.into_iter().collect())
     }
 
     /// Why HAProxy brings no client to a side that should get them.

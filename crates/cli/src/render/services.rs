@@ -216,6 +216,18 @@ fn render_sides(service: &Service) -> String {
             or_dash(side.behind_ms.or(side.loss_ms).map(describe)),
         ];
         table.row(cells.map(Cell::from));
+        for member in &side.members {
+            let detail =
+                [(member.leads, ", leads"), (member.follows, ", follows")].into_iter().find(|(is, _)| *is);
+            let clients = match member.keeper.as_str() {
+                "open" => "allowed",
+                "closed" => "refused",
+                _ => "no keeper",
+            };
+            let status = format!("{}{}", usual_word(&member.role), detail.map_or("", |(_, text)| text));
+            let cells = [&format!("  {}", member.agent), "", &status, clients, "", "", ""];
+            table.row(cells.map(|text| Cell::from(text.to_owned())));
+        }
     }
     if service.sides.is_empty() { String::new() } else { table.text() }
 }

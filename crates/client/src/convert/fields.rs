@@ -27,7 +27,8 @@ views! {
     wire;
 
     // Services
-    ManagedSideView => ServiceSide { region, host, port, primary, role, position, lineage, follows, open, loss_ms, behind_ms, share, drained_by, sick, obstacle, may_take_over, unfenced, has_own_commits }
+    ManagedSideView => ServiceSide { region, host, port, primary, role, position, lineage, follows, open, loss_ms, behind_ms, share, drained_by, sick, obstacle, may_take_over, unfenced, has_own_commits, members }
+    SideMemberView => SideMember { agent, host, role, leads, follows, keeper }
     PoolerView => Pooler { agent, port, state, summary }
     EntryPointView => EntryPoint { kind, name, agent, leads_to, is_in_line, summary }
     RestartView => ServiceRestart { state, summary, maintains, left }

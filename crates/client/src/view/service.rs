@@ -152,6 +152,26 @@ pub struct ServiceSide {
     pub unfenced: Option<String>,
     /// Whether it has commits that the primary lacks, and that only a person may discard.
     pub has_own_commits: bool,
+    /// Its servers, if it is a cluster. `host` is then that of its leader.
+    pub members: Vec<SideMember>,
+}
+
+/// One server of a side that is a cluster.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct SideMember {
+    /// The agent on its host.
+    pub agent: String,
+    /// Its address.
+    pub host: String,
+    /// The present answer of `status`: `primary`, `standby`, `starting`, `stopped` or `unknown`.
+    pub role: String,
+    /// Whether it is the leader of its side.
+    pub leads: bool,
+    /// Whether it receives writes, and has the history of its leader.
+    pub follows: bool,
+    /// Its keeper: `open`, `closed` or `missing`.
+    pub keeper: String,
 }
 
 /// Something that a person can do with a managed service.

@@ -386,6 +386,16 @@ impl Clients {
         }
     }
 
+    /// Notes that an election within the primary's side has discarded writes that another side had. Its outage may just have ended.
+    pub(crate) fn note_lossy_election(&mut self, wall_ms: i64) {
+        const SUBJECT: &str = "writes that a local election has discarded";
+        if let Some(outage) = self.outages.back_mut().filter(|last| last.overlaps(wall_ms - 60_000, wall_ms))
+            && outage.further_losses.iter().all(|known| known != SUBJECT)
+        {
+            outage.further_losses.push(SUBJECT.to_owned());
+        }
+    }
+
     fn attach_runs(&mut self, rules: Rules) {
         let Some(outage) = self.outages.back_mut() else { return };
         for run in &self.runs {

@@ -65,7 +65,7 @@ impl LastStop<'_> {
         {
             let missing = if self.serves { missing } else { own };
             let unfit = if lease.has_fault(missing) { Unfit::FaultyKeeper } else { Unfit::NoKeeper };
-            return Some(unfit(lease.regions()[missing].clone()));
+            return Some(unfit(lease.region(missing).to_owned()));
         }
         // A step in a region that is left or lost is done elsewhere.
         let stays =

@@ -98,6 +98,8 @@ impl ManagedState {
             Ok(status) => status,
             Err(why) => return side.note_failure(why, asked, now),
         };
+        self.note_election(region, &status, now.time_ms);
+        let Some(side) = self.sides.get_mut(region) else { return };
         side.note_answer(&status, self.history.newest(), asked, now, rules);
         let is_primary = self.primary.as_deref() == Some(region);
         let has_clients = match &status.traffic {
@@ -258,7 +260,9 @@ impl ManagedState {
         // During a promotion, a copy may see the new lineage before Baton does.
         let has_left = !has_lineage && status.lineage.is_some() && self.promotion.is_none();
         // One that has less than before has lost data, and has not taken writes of its own.
-        let may_have_written = is_open && status.position >= Some(self.history.shown(region));
+        // A cluster also leaves the lineage by an election in the primary's side, so `follow` must tell.
+        let may_have_written =
+            is_open && status.position >= Some(self.history.shown(region)) && status.cluster.is_none();
         let Some(side) = self.sides.get_mut(region) else { return };
         let relation = match (side.relation, status.role) {
             (_, Role::Primary) if is_open => Relation::Diverged,

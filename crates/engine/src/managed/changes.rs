@@ -218,6 +218,17 @@ impl ManagedState {
         self.end_attempts(|own, _| own == region, false, now_ms);
     }
 
+    /// Ends the attempts of the members whose hosts are off or have booted. `is_off` gets the agent.
+    pub(crate) fn end_attempts_of_members(
+        &mut self,
+        region: &str,
+        is_off: impl Fn(&str) -> bool,
+        now_ms: u64,
+    ) {
+        let actors = self.sides.get(region).map(|side| side.actors.clone()).unwrap_or_default();
+        self.end_attempts(|_, token| actors.get(&token).is_some_and(|agent| is_off(agent)), false, now_ms);
+    }
+
     /// Notes that `follow` has found commits that it may not discard.
     pub(crate) fn note_own_commits(&mut self, region: &str) {
         if let Some(side) = self.sides.get_mut(region) {
@@ -226,9 +237,10 @@ impl ManagedState {
     }
 
     /// Notes that an attempt may act from now on.
-    pub(crate) fn begin_attempt(&mut self, region: &str, token: u64, verb: Verb) {
+    pub(crate) fn begin_attempt(&mut self, region: &str, token: u64, verb: Verb, member: Option<String>) {
         if let Some(side) = self.sides.get_mut(region) {
             side.attempts.insert(token, verb);
+            side.actors.extend(member.map(|agent| (token, agent)));
         }
         match verb {
             // The record must be gone before commits stop waiting.
@@ -291,7 +303,8 @@ impl ManagedState {
         now_ms: u64,
     ) {
         for (region, side) in &mut self.sides {
-            for (_, verb) in side.attempts.extract_if(.., |token, _| is_over(region, *token)) {
+            for (token, verb) in side.attempts.extract_if(.., |token, _| is_over(region, *token)) {
+                side.actors.remove(&token);
                 if let Some(restart) = &mut self.restart {
                     restart.note_verb_ended(region, verb, has_succeeded, now_ms);
                 }

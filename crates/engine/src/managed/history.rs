@@ -8,6 +8,7 @@ use baton_plan::stored::{since_7, since_8};
 use serde::{Deserialize, Serialize};
 
 use crate::log::Stamp;
+use crate::managed::members::Ancestor;
 use crate::managed::rescue::Rescue;
 use crate::managed::status::{Rescuable, Status};
 
@@ -39,6 +40,12 @@ pub(crate) struct History {
     /// The last position of the primary that came with a checksum, and that checksum.
     #[serde(with = "since_8")]
     pub(crate) checksum: Option<(u64, u64)>,
+    /// The lineages before the elections within the primary's side. Their positions count up to their ends.
+    #[serde(with = "since_8")]
+    pub(crate) ancestors: Vec<Ancestor>,
+    /// How many of these elections have discarded writes that a copy had.
+    #[serde(with = "since_8")]
+    pub(crate) lossy_elections: u32,
 }
 
 /// By the primary's `status`, each commit after a position has waited for one of these copies.
@@ -90,6 +97,24 @@ impl History {
         let (lineage, position) =
             status.map(|status| (status.lineage.clone(), status.position)).unwrap_or_default();
         History { lineage, copied: position.unwrap_or(0), ..History::default() }
+    }
+
+    /// Goes on in another lineage, if that descends from the present one. The writes after their fork are gone.
+    pub(super) fn continue_in(&mut self, lineage: Option<&String>, newest_first: &[Ancestor]) {
+        let Some(count) = newest_first.iter().position(|one| Some(&one.lineage) == self.lineage.as_ref())
+        else {
+            return;
+        };
+        let (fork, known) = (newest_first[count].end, std::mem::take(&mut self.ancestors));
+        let counts = |(index, one): &(usize, &Ancestor)| *index <= count || known.contains(one);
+        self.ancestors = newest_first.iter().enumerate().filter(counts).map(|(_, one)| one.clone()).collect();
+        self.lossy_elections += u32::from(self.copied > fork);
+        self.marks.retain(|mark| mark.position <= fork);
+        self.shown
+            .values_mut()
+            .chain([&mut self.copied])
+            .for_each(|position| *position = fork.min(*position));
+        (self.lineage, self.cut, self.checksum) = (lineage.cloned(), None, None);
     }
 
     /// The least position that a primary with all of its data reports, if it is asked at this time.
@@ -261,6 +286,21 @@ mod tests {
         assert_eq!(
             [99, 100, 120, 140].map(|position| history.behind_ms(position, 13_000)),
             [3000, 1000, 0, 0]
+        );
+    }
+
+    #[test]
+    fn an_election_keeps_the_positions_up_to_its_fork() {
+        let mut history = History { lineage: Some("a".into()), ..history([(10, 100), (12, 120), (14, 140)]) };
+        history.note_copy("west", 140, 0);
+        let ancestors =
+            [("b", 150), ("a", 125), ("older", 50)].map(|(name, end)| Ancestor { lineage: name.into(), end });
+        history.continue_in(Some(&"foreign".into()), &ancestors[2..]);
+        assert_eq!((history.floor(1), history.lossy_elections), (140, 0));
+        history.continue_in(Some(&"c".into()), &ancestors);
+        assert_eq!(
+            (history.floor(1), history.lossy_elections, &history.ancestors[..]),
+            (125, 1, &ancestors[..2])
         );
     }
 

@@ -200,6 +200,9 @@ pub struct SideState {
     /// The journal of the keeper that has stayed on its earlier host.
     #[serde(with = "since_8")]
     pub(crate) former_keeper: Option<String>,
+    /// If it has members: the agent of each of its `attempts`.
+    #[serde(with = "since_8")]
+    pub actors: BTreeMap<u64, String>,
 }
 
 /// The results of `examine` on one side.
@@ -425,8 +428,10 @@ impl ManagedState {
 
     /// Whether the last answer of a side had the primary's lineage.
     pub fn has_lineage(&self, region: &str) -> bool {
-        let own = self.sides.get(region).and_then(|side| side.status.as_ref()?.lineage.as_ref());
-        own.is_some() && own == self.history.lineage.as_ref()
+        self.sides.get(region).and_then(|side| side.status.as_ref()).is_some_and(|own| {
+            own.lineage.is_some() && own.lineage == self.history.lineage
+                || self.history.ancestors.iter().any(|ancestor| ancestor.contains(own))
+        })
     }
 
     /// Whether `follow` must trust nothing that a side has beyond the primary's data, or in its place.

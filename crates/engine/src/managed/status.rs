@@ -10,6 +10,7 @@ use baton_plan::stored::{since_7, since_8};
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
+use crate::managed::members::Cluster;
 use crate::managed::share::{FULL_SHARE, Traffic};
 use crate::managed::topology::Topology;
 
@@ -61,6 +62,9 @@ pub struct Status {
     /// Without data: names what runs, so that two sides with the same value are one.
     #[serde(with = "since_8")]
     pub instance: Option<Box<str>>,
+    /// Its members, if the side is a cluster.
+    #[serde(with = "since_8")]
+    pub cluster: Option<Box<Cluster>>,
 }
 
 /// How many of its acknowledged writes a primary has in a log that `export` can read.
@@ -193,6 +197,7 @@ impl Status {
             listeners: get("listeners").and_then(|text| text.parse().ok()).unwrap_or(0),
             checksum: get("checksum").and_then(|text| text.parse().ok()),
             canary: None,
+            cluster: None,
             instance: get("instance")
                 .filter(|text| !has_data && text.len() <= MAX_LINEAGE_BYTES)
                 .map(Box::from),

@@ -76,7 +76,7 @@ impl State {
         }
         for (name, lease) in self.leases() {
             for side in lease.permit().into_iter().flat_map(|permit| permit.followers.iter()) {
-                awaited.extend(self.lagging_datasets(name, &lease.regions()[side]).cloned());
+                awaited.extend(self.lagging_datasets(name, lease.region(side)).cloned());
             }
         }
         awaited

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use baton_lease::{
-    Coverage, Fault, Grant, Lease, Observation, Permit, Ports, Promises, Side, Status, WATCH_MARK,
+    Coverage, Fault, Grant, Lease, Observation, Permit, Ports, Promises, Side, Status, WATCH_MARK, region_of,
 };
 use baton_plan::duration::describe;
 use baton_plan::plan::LeaseChange;
@@ -51,9 +51,9 @@ impl State {
             self.managed(name, now).filter(|service| service.file.is_watched && status.has_permit())?;
         // A server that is stopped now may start as a primary.
         let (own, is_replica) =
-            (&status.keeper.region, |region: &str| service.role(region) == Some(Role::Standby));
+            (region_of(&status.keeper.region), |region: &str| service.role(region) == Some(Role::Standby));
         let is_harmless = is_replica(own)
-            || service.file.sides.iter().all(|side| side.region == *own || is_replica(&side.region));
+            || service.file.sides.iter().all(|side| side.region == own || is_replica(&side.region));
         status
             .permit
             .as_ref()
@@ -86,17 +86,14 @@ impl State {
     pub fn describe_lease(&self, name: &str) -> Option<String> {
         let lease = self.service(name)?.1.lease()?;
         let Some(permit) = lease.permit() else { return Some("not granted yet".to_owned()) };
-        let holder = &lease.regions()[permit.holder];
+        let holder = lease.region(permit.holder);
         let terms = match (permit.grant, lease.timer_ms()) {
             (Grant::Released, _) => "being removed".to_owned(),
             (Grant::Revoked, _) => format!("revoked from {holder}"),
             _ if lease.health(permit.holder) == Ports::RunOut => format!("has expired in {holder}"),
             (_, Some(ms)) => format!("held by {holder}, for {} at a time", describe(ms)),
             (_, None) if let [other] = Vec::from_iter(permit.others().iter())[..] => {
-                format!(
-                    "held by {holder}, and does not expire until {} can take over",
-                    lease.regions()[other]
-                )
+                format!("held by {holder}, and does not expire until {} can take over", lease.region(other))
             }
             (_, None) => format!("held by {holder}, and does not expire until another side can take over"),
         };
@@ -115,12 +112,12 @@ impl State {
         };
         let problem = |side: Side| {
             Some(Problem {
-                region: Some(lease.regions()[side].clone()),
+                region: Some(lease.region(side).to_owned()),
                 ..self.keeper_problem(name, lease, side)?
             })
         };
         if let Some(permit) = lease.foreign_permit() {
-            let sides = Vec::from_iter(permit.regions().cloned()).join(", ");
+            let sides = Vec::from_iter(permit.names().cloned()).join(", ");
             let what = format!("the keepers of {name} have a later lease, for the sides {sides}");
             return vec![Problem::new(what, "apply the file with these sides: baton apply FILE")];
         }
@@ -128,10 +125,10 @@ impl State {
     }
 
     fn keeper_problem(&self, name: &str, lease: &Lease, side: Side) -> Option<Problem> {
-        let (region, health) = (&lease.regions()[side], lease.health(side));
-        let is_active = self.services.side(name, region)?.activity == Activity::Active;
-        let set =
-            format!("baton service set {name} {region} {} --reason \"…\"", Activity::of(is_active).word());
+        let (own, health) = (lease.region(side), lease.health(side));
+        let is_active = self.services.side(name, own)?.activity == Activity::Active;
+        let set = format!("baton service set {name} {own} {} --reason \"…\"", Activity::of(is_active).word());
+        let region = &lease.names()[side];
         let on_host = format!("on the host in {region}: systemctl status baton-keeper");
         let Some(status) = &lease.seen().keepers[side] else {
             if let Some(problem) = self.host_problem(name, region) {
@@ -142,7 +139,7 @@ impl State {
             return Some(Problem::new(format!("the leader hears no keeper of {name} in {region}"), next));
         };
         let missed = (lease.sides() - side).iter().find(|other| misses(lease, status, *other));
-        let (what, next) = if lease.regions().len() > 2 && !status.supports_more_sides {
+        let (what, next) = if lease.names().len() > 2 && !status.supports_more_sides {
             let what = format!("the keeper in {region} supports only two sides, and {name} has more");
             (what, format!("on the host in {region}: upgrade Baton, and restart the keeper"))
         } else if !lease.is_bound(status) {
@@ -186,9 +183,9 @@ impl State {
                 ),
                 on_host,
             )
-        } else if let Some(peer) = missed.and_then(|other| lease.keeper(other)) {
+        } else if let Some(peer) = missed.and_then(|other| lease.member_keeper(other)) {
             let (address, other) = (&peer.keeper.address, &peer.keeper.region);
-            let what = match lease.regions().len() {
+            let what = match lease.names().len() {
                 2 => format!(
                     "the keeper in {region} does not reach the other at {address}, so {name} depends on the coordinators"
                 ),
@@ -254,7 +251,7 @@ impl State {
 
     /// A `host` and `port` at which a dataset measures the keeper's side, and which the keeper would leave open.
     fn unprotected_address(&self, name: &str, status: &Status) -> Option<String> {
-        let region = &status.keeper.region;
+        let region = region_of(&status.keeper.region);
         let of_data = self.service(name)?.0.data.iter().find_map(|data| {
             unprotected_address(&self.dataset(data)?.0.copies.get(region)?.behind.as_ref()?.params, status)
         });
@@ -279,7 +276,7 @@ pub(crate) fn format_port(address: &SocketAddr) -> String {
 fn foresee(lease: &Lease, is_lost: impl Fn(&str) -> bool) -> Option<Observation> {
     let (permit, mut seen) = (lease.permit()?, lease.seen().clone());
     for (side, keeper) in seen.keepers.iter_mut().enumerate() {
-        keeper.take_if(|status| is_lost(&status.keeper.region) || !lease.is_bound(status));
+        keeper.take_if(|status| is_lost(lease.region(side)) || !lease.is_bound(status));
         keeper
             .iter_mut()
             .for_each(|status| (status.permit, status.is_open) = (Some(permit.clone()), permit.opens(side)));

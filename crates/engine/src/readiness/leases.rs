@@ -31,9 +31,11 @@ impl Survey {
 
     /// The primary must keep its lease when the region of a standby is lost.
     fn check_voters(&mut self, name: &str, lease: &Lease, voters: &[Voter]) {
-        let standbys = lease.witnesses().iter().map(|side| &lease.regions()[side]);
-        self.problems
-            .extend(standbys.flat_map(|standby| risks(name, lease, standby, voters, self.takeover_ms)));
+        let standbys =
+            std::collections::BTreeSet::from_iter(lease.witnesses().iter().map(|side| lease.region(side)));
+        self.problems.extend(
+            standbys.into_iter().flat_map(|standby| risks(name, lease, standby, voters, self.takeover_ms)),
+        );
     }
 
     fn check_permit(&mut self, state: &State, name: &str, lease: &Lease, voters: &[Voter]) {
@@ -43,7 +45,7 @@ impl Survey {
                 format!("the lease of {name} is not timed, so a person would have to fence a lost side");
             return self.problems.push(Problem::new(what, show));
         };
-        let standby = &lease.regions()[standby];
+        let standby = lease.region(standby);
         self.check_voters(name, lease, voters);
         let datasets = state.service(name).into_iter().flat_map(|(service, _)| &service.data);
         for copy in datasets.filter_map(|data| state.copy(data, standby)) {
@@ -72,7 +74,7 @@ impl State {
 
 /// Without one of its candidates, only the leader renews a permit.
 fn risks(name: &str, lease: &Lease, site: &str, voters: &[Voter], takeover_ms: u64) -> Vec<Problem> {
-    let loses_standby = lease.witnesses().iter().any(|side| is_in_site(site, &lease.regions()[side]));
+    let loses_standby = lease.witnesses().iter().any(|side| is_in_site(site, lease.region(side)));
     let Some(lasts_ms) = lease.timer_ms().filter(|_| loses_standby) else { return Vec::new() };
     let (mut all, lost) = (Vec::new(), voters.iter().filter(|voter| is_in_site(site, &voter.region)).count());
     if (voters.len() - lost) * 2 <= voters.len() {

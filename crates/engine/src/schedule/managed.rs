@@ -53,11 +53,13 @@ impl Transition<'_> {
         else {
             return;
         };
+        let has_members = self.records().managed(&name).is_some_and(|service| service.file.has_members());
+        let member = state.attempt().filter(|_| has_members).map(|attempt| attempt.instance.agent.clone());
         if verb == Verb::Promote {
             let (is_accepted, rules) = (self.announce_loss(&name, &task), self.rules);
             self.change_managed(&name, |record| record.begin_promotion(&region, is_accepted, rules));
         }
-        self.change_managed(&name, |record| record.begin_attempt(&region, token, verb));
+        self.change_managed(&name, |record| record.begin_attempt(&region, token, verb, member));
     }
 
     /// Notes the effect of a step that the guard has completed without an agent.

@@ -9,6 +9,7 @@ use baton_plan::since::Rules;
 
 use crate::log::{Moment, Rejection};
 use crate::services::changes::SideKey;
+use crate::services::managed::members::lease_names;
 use crate::services::standing::{Records, Serves, is_agent_of};
 use crate::services::state::{Activity, Doubt, ServiceState, Services, Side};
 
@@ -25,8 +26,8 @@ pub(crate) fn unprotected_address(values: &BTreeMap<String, String>, status: &St
 /// Whether a keeper does not reach that of another side, although the leader does. A released keeper names no region.
 pub(crate) fn misses(lease: &Lease, status: &Status, other: baton_lease::Side) -> bool {
     status.misses_peer
-        && lease.keeper(other).is_some()
-        && (status.missed.is_empty() || status.missed.contains(&lease.regions()[other]))
+        && lease.member_keeper(other).is_some()
+        && (status.missed.is_empty() || status.missed.contains(&lease.names()[other]))
 }
 
 impl ServiceState {
@@ -64,13 +65,13 @@ impl Services {
 
     /// Follows the `lease` of a new file. Tokens rise across restores, so the numbers of permits begin above `token`.
     pub(crate) fn register_lease(&mut self, at: Moment, service: &Service, token: u64, rules: Rules) {
-        let name = &service.about.name;
-        let new = || service.lease_ms.map(|lasts_ms| Lease::new(&service.regions, lasts_ms, token));
+        let (name, names) = (&service.about.name, lease_names(service));
+        let new = || service.lease_ms.map(|lasts_ms| Lease::new(&names, lasts_ms, token));
         if let Some(mut lease) = self.by_name[name].lease().cloned().or_else(new) {
             let set = if rules.keeps_longer_timer() { Lease::change_terms } else { Lease::set_terms };
             set(&mut lease, service.lease_ms, at.stamp.time_ms);
             if service.managed.is_some() {
-                lease.set_sides(&service.regions, at.stamp.time_ms);
+                lease.set_sides(&names, at.stamp.time_ms);
             }
             self.set_lease(at, name, lease);
         }
@@ -199,7 +200,7 @@ impl Records<'_> {
 
     /// Refuses other sides of a managed service if its keepers could not follow the change.
     pub(crate) fn check_new_sides(&self, new: &Service) -> Result<(), Rejection> {
-        let (name, regions) = (&new.about.name, &new.regions);
+        let (name, regions) = (&new.about.name, &lease_names(new));
         let lease = self.find(name).and_then(|(_, record)| record.lease()).filter(|_| new.managed.is_some());
         let Some(lease) = lease else { return Ok(()) };
         let refuse = |why: String| {
@@ -207,16 +208,16 @@ impl Records<'_> {
                 "the sides of `{name}` cannot change: {why}; see `baton service show {name}`"
             )))
         };
-        let kept = lease.sides().filter(|side| regions.contains(&lease.regions()[side]));
+        let kept = lease.sides().filter(|side| regions.contains(&lease.names()[side]));
         let gains_side = regions.len() > kept.iter().count();
         if !gains_side && kept == lease.sides() {
             return Ok(());
         } else if !lease.can_have_sides(regions) {
             return refuse("the keeper of its primary must be heard and hold the lease".to_owned());
         }
-        let was_pair = lease.regions().len() == 2 && lease.permit().is_some();
+        let was_pair = lease.names().len() == 2 && lease.permit().is_some();
         for side in kept.iter().filter(|_| gains_side) {
-            let (region, keeper) = (&lease.regions()[side], lease.keeper(side));
+            let (region, keeper) = (&lease.names()[side], lease.member_keeper(side));
             let is_missed = |other: &usize| keeper.is_some_and(|own| misses(lease, own, *other));
             if regions.len() > 2 && keeper.is_some_and(|keeper| !keeper.supports_more_sides) {
                 return refuse(format!(
@@ -229,7 +230,7 @@ impl Records<'_> {
             } else if let Some(other) = (kept - side).iter().find(is_missed) {
                 return refuse(format!(
                     "the keeper in {region} does not reach the one in {}",
-                    lease.regions()[other]
+                    lease.names()[other]
                 ));
             }
         }
@@ -239,7 +240,9 @@ impl Records<'_> {
     /// Refuses a new file, or the deletion of a service, that would leave keepers with a permit or open a side that may write.
     pub(crate) fn check_lease_change(&self, name: &str, new: Option<&Service>) -> Result<(), Rejection> {
         let Some(lease) = self.find(name).and_then(|(_, record)| record.lease()) else { return Ok(()) };
-        let keeps_sides = |new: &&Service| lease.regions().iter().all(|region| new.regions.contains(region));
+        let keeps_sides = |new: &&Service| {
+            lease.sides().iter().all(|side| new.regions.iter().any(|region| region == lease.region(side)))
+        };
         let Some(new) = new.filter(keeps_sides) else {
             return Err(Rejection::Refused(format!(
                 "service `{name}` has a lease; register it with the same regions and without `lease` first, and wait until \
@@ -258,7 +261,7 @@ impl Records<'_> {
             Some(side) => Err(Rejection::Refused(format!(
                 "without its lease, {name} would be open in {0}, where a server may take writes; rebuild or stop that server first, or \
                  if its host is gone, say `baton service set {name} {0} inactive --reason \"…\"`",
-                lease.regions()[side]
+                lease.region(side)
             ))),
         }
     }

@@ -7,6 +7,7 @@ mod fence;
 mod findings;
 mod loss;
 mod maintenance;
+pub(crate) mod members;
 mod obstacle;
 mod record;
 mod rescue;
@@ -15,7 +16,7 @@ mod traffic;
 
 use baton_lease::Lease;
 use baton_plan::canary::Canary;
-use baton_plan::managed::{Job, Managed, SEEN_LOG, SERVER_NUMBERS, WATCHED};
+use baton_plan::managed::{Job, Managed, NEXT_LEADER, SEEN_LOG, SERVER_NUMBERS, WATCHED};
 use baton_plan::since::Rules;
 
 pub use self::entry_points::Arrival;
@@ -142,10 +143,7 @@ impl<'a> ManagedService<'a> {
     /// A side whose keeper could not confirm the end of the lease. Nothing is recovered without a lease, so a deletion keeps it until then.
     pub fn unheard_keeper(&self) -> Option<&'a str> {
         let lease = self.lease?;
-        let is_unheard = |side: &usize| {
-            lease.keeper(*side).is_none() && !lease.is_vacant(*side) && !lease.is_declared_off(*side)
-        };
-        lease.sides().iter().find(is_unheard).map(|side| lease.regions()[side].as_str())
+        lease.missing().iter().next().map(|side| lease.region(side))
     }
 
     /// Whether a side has lost Baton's settings, which neither `status` nor `guard` may bring back.
@@ -160,8 +158,7 @@ impl<'a> ManagedService<'a> {
 
     /// The agent of a side, if it has ever joined in that region.
     pub fn agent(&self, region: &str) -> Option<&'a Agent> {
-        let agent = self.regions.agents.by_name.get(&self.file.side(region)?.agent);
-        agent.filter(|agent| agent.join.region == region)
+        self.agent_of(self.actor(region)?)
     }
 
     /// Whether the agent of a side takes steps.
@@ -229,7 +226,7 @@ impl<'a> ManagedService<'a> {
             .lease_of(region)
             .is_some_and(|(lease, own)| lease.keeper(own).is_some_and(|keeper| !keeper.is_listening));
         let role = match side.failure {
-            Some(_) => is_silent.then_some(Role::Stopped),
+            Some(_) => (is_silent && !self.file.has_members()).then_some(Role::Stopped),
             None => side.status.as_ref().map(|status| status.role),
         };
         role.map(|role| if role == Role::Stopped && side.is_changing() { Role::Starting } else { role })
@@ -248,6 +245,12 @@ impl<'a> ManagedService<'a> {
             .filter(|_| self.primary() == Some(region) && !self.record.is_promoting());
         [
             (SERVER_NUMBERS, Some(numbers.join(",")).filter(|text| !text.is_empty())),
+            (
+                NEXT_LEADER,
+                self.next_leader()
+                    .filter(|next| next.region == region)
+                    .map(|next| next.value("host").to_owned()),
+            ),
             (WATCHED, self.file.is_watched.then(|| true.to_string())),
             (SEEN_LOG, seen.map(|(position, checksum)| format!("{position}:{checksum}"))),
         ]

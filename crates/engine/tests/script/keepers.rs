@@ -14,11 +14,11 @@ impl Script {
             let (mut seen, permit) = (Observation::default(), lease.permit());
             let keepers = lease.sides().iter().map(|side| {
                 let mut status = Status::default();
-                status.keeper.region = lease.regions()[side].clone();
+                status.keeper.region = lease.names()[side].clone();
                 (status.permit, status.is_listening) = (permit.cloned(), true);
                 status.protected = vec![([0, 0, 0, 0], 5432).into()];
                 status.is_open = permit.is_none_or(|permit| permit.opens(side));
-                let has = |problem: &str| words.contains(&&*format!("{}:{problem}", lease.regions()[side]));
+                let has = |problem: &str| words.contains(&&*format!("{}:{problem}", lease.names()[side]));
                 if has("gap") {
                     status.coverage = Coverage::Misses(([0, 0, 0, 0], 5432).into());
                 }

@@ -83,6 +83,10 @@ impl Catalogue for TemplateCatalogue {
         }
     }
 
+    fn address(&self, host: &str) -> Option<String> {
+        Some(self.hosts.get(host)?.address.clone())
+    }
+
     /// An unknown name stays, because its agent may join later.
     fn agent(&self, service: &str, name: &str) -> Result<String, String> {
         let local = self.agents.iter().filter(|(_, region)| *region == name).map(|(agent, _)| agent);

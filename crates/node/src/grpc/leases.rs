@@ -130,7 +130,8 @@ fn read_report(caller: &Caller, text: &str) -> Result<Report, Status> {
     let report = serde_json::from_str::<Report>(text).ok().filter(|_| text.len() <= MAX_REPORT_BYTES);
     let report = report.ok_or_else(|| Status::invalid_argument("a report is too long, or cannot be read"))?;
     let is_forwarded = matches!(caller, Caller::Proven(VerifiedIdentity { name: Name::Coordinator(_), .. }));
-    if !is_forwarded && !caller.can_be_agent(&report.status.keeper.name, &report.status.keeper.region) {
+    let keeper = &report.status.keeper;
+    if !is_forwarded && !caller.can_be_agent(&keeper.name, baton_lease::region_of(&keeper.region)) {
         return Err(Status::permission_denied(
             "a keeper needs the certificate of an agent in its own region",
         ));

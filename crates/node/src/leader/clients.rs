@@ -52,10 +52,17 @@ fn round(term: &LeaderTerm, state: &State, term_began_ms: u64) -> Vec<Command> {
         let senders = baton_pilot::senders(state, name, &agents);
         let Some((_, record)) = state.service(name) else { continue };
         let (sides, revision) = (record.canary_sides(), record.clients().revision);
+        let clusters = record
+            .managed()
+            .into_iter()
+            .flat_map(|own| own.sides.keys().filter_map(|side| own.cluster(side)));
+        let leaders = clusters.map(|cluster| cluster.leader.clone());
         for (_, agent) in &senders {
             let file = state.automations.by_name().get(&(Kind::Service, name.to_owned()));
-            let version =
-                (file.map_or(0, |file| file.at.index), sides.iter().map(|side| (*side).to_owned()).collect());
+            let version = (
+                file.map_or(0, |file| file.at.index),
+                sides.iter().map(|side| (*side).to_owned()).chain(leaders.clone()).collect(),
+            );
             wanted.entry(agent).or_default().insert(name.to_owned(), version);
         }
         let samples =
@@ -125,7 +132,7 @@ pub(super) fn login_query(
     };
     let senders = baton_pilot::senders(state, name, &able_agents(term, state));
     let (sender, agent) = senders.into_iter().find(|(sender, _)| *sender != region && !fails(sender))?;
-    Some((agent.to_owned(), query_to(service, sender, region, Purpose::Connect)?))
+    Some((agent.to_owned(), query_to(state, service, sender, region, Purpose::Connect)?))
 }
 
 /// An agent whose canary has succeeded before, and its request to a spare. The spare's own region comes last.
@@ -143,11 +150,11 @@ pub(super) fn spare_query(
     let senders = baton_pilot::senders(state, name, &able_agents(term, state)).into_iter();
     let proven = senders.filter(|(sender, _)| clients.worked.contains_key(*sender));
     let (sender, agent) = proven.min_by_key(|(sender, _)| (fails(sender), *sender == region))?;
-    Some((agent.to_owned(), query_to(service, sender, region, Purpose::Perform)?))
+    Some((agent.to_owned(), query_to(state, service, sender, region, Purpose::Perform)?))
 }
 
-fn query_to(service: &Service, sender: &str, region: &str, purpose: Purpose) -> Option<Query> {
-    let mut values = service.managed.as_ref()?.side(region)?.values.clone();
+fn query_to(state: &State, service: &Service, sender: &str, region: &str, purpose: Purpose) -> Option<Query> {
+    let mut values = state.managed(&service.about.name, state.stamp)?.server(region)?.values.clone();
     values.insert("region".to_owned(), region.to_owned());
     query(service.canary.as_deref()?, purpose, Canary::params(sender, "", values))
 }
@@ -155,7 +162,8 @@ fn query_to(service: &Service, sender: &str, region: &str, purpose: Purpose) -> 
 fn encode_service(state: &State, name: &str, sender: &str) -> Option<api::Canary> {
     let (service, record) = state.service(name)?;
     let (canary, wanted) = (service.canary.as_deref()?, record.canary_sides());
-    let sides = service.managed.as_ref().map_or(&[][..], |managed| &managed.sides);
+    let managed = state.managed(name, state.stamp);
+    let sides = Vec::from_iter(service.regions.iter().filter_map(|region| managed.as_ref()?.server(region)));
     let target = |region: &&str| {
         let mut values = sides
             .iter()

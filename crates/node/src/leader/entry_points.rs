@@ -222,7 +222,7 @@ fn pooler_query(
         PoolerOrder::Expect(region) => ("expect", region.as_str(), ("since", None)),
         PoolerOrder::Point { region, since_ms } => ("point", region.as_str(), ("since", *since_ms)),
     };
-    let (primary, sides) = (service.file.side(region)?, &service.file.sides);
+    let (primary, sides) = (service.server(region)?, service.file.servers());
     let address = |side: &ManagedSide| format!("{}:{}", side.value("host"), side.value("port"));
     let goal = service.record.tasks.values().find(|task| task.job == Job::Move && task.from == region);
     let successor =
@@ -238,10 +238,7 @@ fn pooler_query(
         ("primary-host", primary.value("host").to_owned()),
         ("primary-port", primary.value("port").to_owned()),
         ("servers", Vec::from_iter(sides.iter().map(address)).join(",")),
-        (
-            "successor",
-            successor.and_then(|region| service.file.side(region)).map(address).unwrap_or_default(),
-        ),
+        ("successor", successor.and_then(|region| service.server(region)).map(address).unwrap_or_default()),
         ("local-server", local.map(address).unwrap_or_default()),
         (detail.0, detail.1.map(|ms| ms.to_string()).unwrap_or_default()),
     ];

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use baton_api::{LeasedSide, LeasedSides};
 use baton_engine::clients::{ClientNews, RenewalGap};
+use baton_engine::services::lease_name;
 use baton_engine::{Command, Stamp, State};
 use baton_lease::{
     Leader, Lease, Observation, Permit, Ports, Progress, RENEW_INTERVAL_MS, Report, Status, WATCH_MARK,
@@ -111,14 +112,18 @@ pub(crate) fn news_of_sides(term: &LeaderTerm, region: &str, known_digest: u64) 
 }
 
 fn sides_in(state: &State, region: &str) -> LeasedSides {
-    let sides = state.leases().filter_map(|(name, _)| {
-        let service = state.managed(name, state.stamp)?;
-        let (host, port) = service.file.side(region)?.address()?;
+    let services = Vec::from_iter(state.leases().filter_map(|(name, _)| state.managed(name, state.stamp)));
+    let servers = services
+        .iter()
+        .flat_map(|service| service.file.servers_in(region).map(move |server| (service, server)));
+    let sides = servers.filter_map(|(service, server)| {
+        let (host, port) = server.address()?;
         let open =
             service.findings(region).filter(|one| one.name == finding::PORTS).flat_map(|one| &one.objects);
         let further_ports = open.filter_map(|port| port.parse().ok()).collect();
         Some(LeasedSide {
-            service: state.lease_name(name),
+            service: state.lease_name(service.name),
+            member: if service.file.has_members() { lease_name(service.file, server) } else { String::new() },
             host: host.to_owned(),
             port: port.into(),
             further_ports,
@@ -269,7 +274,8 @@ fn outdated_sides(state: &State, name: &str, seen: &Observation) -> Option<Vec<S
     next.observe(seen.clone(), 0, state.stamp.time_ms);
     let signs = |lease: &Lease| [lease.ending(holder) == Progress::Done, lease.health(holder) == Ports::Down];
     let is_news = signs(&next).into_iter().zip(signs(lease)).any(|(then, now)| then && !now);
-    is_news.then(|| lease.regions().iter().map(|region| (name.to_owned(), region.clone())).collect())
+    is_news
+        .then(|| lease.sides().iter().map(|side| (name.to_owned(), lease.region(side).to_owned())).collect())
 }
 
 fn changes(term: &LeaderTerm, pending: &Pending) -> Vec<Command> {
@@ -294,7 +300,7 @@ fn changes(term: &LeaderTerm, pending: &Pending) -> Vec<Command> {
                     )
             });
             let can_take_over = |side: usize| {
-                let region = &lease.regions()[side];
+                let region = lease.region(side);
                 baton_pilot::can_take_over(state, name, region, term.clock.now())
                     .unwrap_or_else(|| state.can_take_over(name, region, wall_ms()))
             };

@@ -11,7 +11,7 @@ use baton_engine::managed::{ProgressReport, Role, Status};
 use baton_engine::services::ManagedService;
 use baton_engine::{Command, Stamp, State};
 use baton_plan::finding::{self, Finding, FindingKind};
-use baton_plan::managed::IS_RELEASED;
+use baton_plan::managed::{IS_RELEASED, ManagedSide};
 use baton_plan::params::ParamScope;
 use baton_plan::plan::Probe;
 use futures::future::join_all;
@@ -19,6 +19,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::leader::clients::{login_query, spare_query};
 use crate::leader::keepers::await_reports;
+use crate::leader::members;
 use crate::leader::outdated::Outdated;
 use crate::leader::questions::Lane;
 use crate::leader::term::LeaderTerm;
@@ -28,6 +29,8 @@ const OUTPUT_TIMEOUT: Duration = Duration::from_secs(5);
 /// After this time, the earlier findings stand.
 const EXAMINE_NOW_TIMEOUT: Duration = Duration::from_secs(3);
 const MAX_OUTPUT_BYTES: u32 = 256 << 10;
+
+pub(crate) type Outputs = BTreeMap<String, String>;
 
 /// The agent is part of it, so that a question to a dead agent does not hold up the one to its replacement.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -59,8 +62,18 @@ pub(super) fn due_questions(state: &State, outdated: &Outdated, name: &str, now:
         due.extend(attempts.map(|(token, _)| (region.as_str(), Topic::Progress(*token))));
     }
     let questions = due.into_iter().filter_map(|(region, topic)| {
-        let agent = service.asked_agent(region)?.join.instance.agent.clone();
-        Some(SideQuestion { service: name.to_owned(), region: region.to_owned(), agent, topic })
+        let agent = match topic {
+            Topic::Progress(token) if let Some(actor) = service.record.sides[region].actors.get(&token) => {
+                actor
+            }
+            _ => &service.asked_agent(region)?.join.instance.agent,
+        };
+        Some(SideQuestion {
+            service: name.to_owned(),
+            region: region.to_owned(),
+            agent: agent.clone(),
+            topic,
+        })
     });
     questions.collect()
 }
@@ -98,19 +111,52 @@ impl SideQuestion {
     }
 
     fn query(&self, service: &ManagedService<'_>, verb: &Probe, more: &[(&str, &str)]) -> Option<Query> {
-        side_query(service, &self.region, verb, more)
-            .filter(|(agent, _)| *agent == self.agent)
-            .map(|(_, query)| query)
+        match self.member(service) {
+            Some(member) => server_query(service, member, &self.region, verb, more),
+            None => side_query(service, &self.region, verb, more)
+                .filter(|(agent, _)| *agent == self.agent)
+                .map(|(_, query)| query),
+        }
+    }
+
+    fn member<'a>(&self, service: &ManagedService<'a>) -> Option<&'a ManagedSide> {
+        service.file.members.iter().find(|member| member.agent == self.agent)
+    }
+
+    /// The same question for each member of its side. `None` without members.
+    fn for_members(&self, term: &LeaderTerm) -> Option<Vec<SideQuestion>> {
+        self.read(term, |service| {
+            let members = service.file.servers_in(&self.region);
+            service.file.has_members().then(|| {
+                members.map(|one| SideQuestion { agent: one.agent.clone(), ..self.clone() }).collect()
+            })
+        })
+    }
+
+    async fn ask_status(&self, term: &LeaderTerm) -> Option<Result<Outputs, String>> {
+        let query = self.read(term, |service| {
+            let released = service.is_released(&self.region).then_some((IS_RELEASED, "true"));
+            self.query(service, &service.file.status, released.as_slice())
+        })?;
+        term.questions.query(Lane::Service, &self.agent, &query).await.ok().map(outputs)
+    }
+
+    fn is_live(&self, term: &LeaderTerm) -> bool {
+        self.read(term, |service| Some(service.agent_of(self.member(service)?)?.live)) != Some(false)
     }
 
     async fn status(&self, term: &LeaderTerm) -> Option<Command> {
         let asked = term.clock.now();
-        let (query, topology) = self.read(term, |service| {
-            let released = service.is_released(&self.region).then_some((IS_RELEASED, "true"));
-            Some((self.query(service, &service.file.status, released.as_slice())?, service.topology))
-        })?;
-        let answer = outputs(term.questions.query(Lane::Service, &self.agent, &query).await.ok()?);
-        let mut answer = answer.and_then(|outputs| Status::parse(&outputs, topology));
+        let (topology, leader) =
+            self.read(term, |service| Some((service.topology, service.server(&self.region)?.agent.clone())))?;
+        let mut answer = match self.for_members(term) {
+            None => self.ask_status(term).await?.and_then(|outputs| Status::parse(&outputs, topology)),
+            Some(all) => {
+                let live = all.iter().filter(|one| one.is_live(term));
+                let answers = members::collect(live.map(|one| (&one.agent, one.ask_status(term)))).await?;
+                members::status(all.iter().map(|one| &one.agent), answers, &leader)
+            }
+        };
         if let Some(status) = answer.as_mut().ok().filter(|status| status.role == Role::Primary) {
             status.canary = self.try_spare(term).await;
         }
@@ -138,7 +184,7 @@ impl SideQuestion {
     }
 
     async fn release(&self, term: &LeaderTerm) -> Option<()> {
-        let (query, awaits_promotion) = self.read(term, |service| {
+        let awaits_promotion = self.read(term, |service| {
             service.due_releases().iter().find(|(region, _)| *region == self.region)?;
             let role = service
                 .role(&self.region)
@@ -146,7 +192,7 @@ impl SideQuestion {
             let awaits_promotion = role == Role::Standby
                 && service.primary() == Some(&self.region)
                 && service.record.pause.is_none();
-            Some((self.query(service, service.file.release.as_ref()?, &[])?, awaits_promotion))
+            Some(awaits_promotion)
         })?;
         // The last release ends the lease.
         let heard = self.read(term, |service| {
@@ -155,10 +201,15 @@ impl SideQuestion {
             ))
         })?;
         await_reports(term, &self.service, |_| heard.clone()).await.ok()?;
-        let answer = match awaits_promotion {
-            true => Err("the primary takes no writes yet".to_owned()),
-            false => outputs(term.questions.query(Lane::Service, &self.agent, &query).await.ok()?),
-        };
+        let mut answer = Err("the primary takes no writes yet".to_owned());
+        let all = self.for_members(term).unwrap_or_else(|| vec![self.clone()]);
+        for one in all.iter().filter(|one| !awaits_promotion && one.is_live(term)) {
+            let query = self.read(term, |service| one.query(service, service.file.release.as_ref()?, &[]))?;
+            answer = outputs(term.questions.query(Lane::Service, &one.agent, &query).await.ok()?);
+            if answer.is_err() {
+                break;
+            }
+        }
         let failure = answer.map(|outputs| term.remains.note(&self.service, &self.region, &outputs)).err();
         term.proposer
             .propose(Command::RecordRelease {
@@ -198,11 +249,32 @@ impl SideQuestion {
 
     async fn findings(&self, term: &LeaderTerm) -> Option<Command> {
         let asked_ms = term.clock.now().time_ms;
+        let answer = match self.for_members(term) {
+            None => self.examine(term).await?,
+            Some(all) => {
+                let running = all.iter().filter(|one| {
+                    self.read(term, |service| members::runs(service, one.member(service)?)).is_some()
+                });
+                members::findings(
+                    join_all(running.map(async |one| Some((&one.agent, one.examine(term).await?)))).await,
+                )?
+            }
+        };
+        self.read(term, |service| service.takes_clients(&self.region).then_some(()))?;
+        Some(Command::RecordFindings {
+            service: self.service.clone(),
+            region: self.region.clone(),
+            asked_ms,
+            answer,
+        })
+    }
+
+    async fn examine(&self, term: &LeaderTerm) -> Option<Result<Vec<Finding>, String>> {
         let query = self.read(term, |service| {
             let copy =
                 service.likely_successor(|region| !service.follows(region) || !service.takes_clients(region));
             let value = |name: &str| {
-                copy.and_then(|region| service.file.side(region)).map_or("", |side| side.value(name))
+                copy.and_then(|region| service.server(region)).map_or("", |side| side.value(name))
             };
             let keeper = service.lease_of(&self.region).and_then(|(lease, side)| lease.keeper(side));
             let retained = keeper.into_iter().flat_map(|keeper| &keeper.retained).map(SocketAddr::port);
@@ -242,13 +314,7 @@ impl SideQuestion {
         if let Ok(findings) = &mut answer {
             self.guard(term, findings).await;
         }
-        self.read(term, |service| service.takes_clients(&self.region).then_some(()))?;
-        Some(Command::RecordFindings {
-            service: self.service.clone(),
-            region: self.region.clone(),
-            asked_ms,
-            answer,
-        })
+        Some(answer)
     }
 
     /// The canary goes only to the primary, so nothing else shows whether clients could use a copy.
@@ -325,12 +391,27 @@ pub(super) fn side_query(
     verb: &Probe,
     more: &[(&str, &str)],
 ) -> Option<(String, Query)> {
-    let mut params = service.file.values(service.file.side(region)?, service.primary());
-    params.extend(more.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
     let agent = &service.asked_agent(region)?.join;
-    let mut query = verb_query(verb, params)?.with_region(&agent.region);
-    query.environment.extend(service.variables(region));
-    Some((agent.instance.agent.clone(), query))
+    Some((
+        agent.instance.agent.clone(),
+        server_query(service, service.actor(region)?, &agent.region, verb, more)?,
+    ))
+}
+
+/// `place` is the region of the agent that is asked.
+fn server_query(
+    service: &ManagedService<'_>,
+    server: &ManagedSide,
+    place: &str,
+    verb: &Probe,
+    more: &[(&str, &str)],
+) -> Option<Query> {
+    let mut params =
+        service.file.values_beside(server, service.primary().and_then(|region| service.server(region)));
+    params.extend(more.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
+    let mut query = verb_query(verb, params)?.with_region(place);
+    query.environment.extend(service.variables(&server.region));
+    Some(query)
 }
 
 pub(crate) fn verb_query(verb: &Probe, params: BTreeMap<String, String>) -> Option<Query> {
@@ -340,7 +421,7 @@ pub(crate) fn verb_query(verb: &Probe, params: BTreeMap<String, String>) -> Opti
     Some(query.ok()?.with_params(params))
 }
 
-pub(crate) fn outputs(answer: QueryAnswer) -> Result<BTreeMap<String, String>, String> {
+pub(crate) fn outputs(answer: QueryAnswer) -> Result<Outputs, String> {
     match answer.exit_code {
         _ if answer.succeeded => Ok(answer.outputs),
         Some(code) => Err(format!("it exited with code {code}: {}", answer.message)),

@@ -40,7 +40,13 @@ fn find_side<'a>(service: &ManagedService<'a>, word: &str) -> Option<&'a str> {
             .map(|name| name.trim_end_matches('.').to_lowercase());
         !word.is_empty() && names.contains(&word.trim_end_matches('.').to_lowercase())
     };
-    let named = service.file.sides.iter().filter(is_named).map(|side| side.region.as_str());
+    let named = service
+        .file
+        .sides
+        .iter()
+        .filter_map(|side| service.server(&side.region))
+        .filter(is_named)
+        .map(|side| side.region.as_str());
     named.min_by_key(|region| service.primary() != Some(region))
 }
 

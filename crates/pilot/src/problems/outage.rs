@@ -89,6 +89,9 @@ pub(crate) fn cause(facts: &Facts<'_>) -> String {
         {
             format!("{primary} is not promoted yet")
         }
+        _ if service.file.has_members() && facts.is(primary, Role::Starting) => {
+            format!("no member in {primary} is the primary")
+        }
         _ if let Some(cause) = of_canary => cause,
         _ if facts.has_lost_data() => format!("{primary} lacks data that it had, or has another history"),
         Ports::Down if facts.is(primary, Role::Primary) => {

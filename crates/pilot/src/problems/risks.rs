@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use baton_engine::managed::{Commits, Next};
+use baton_engine::managed::{Commits, Member, Next, Role};
 use baton_engine::services::Obstacle;
 use baton_plan::duration;
 
@@ -90,6 +90,20 @@ pub(super) fn crashing_copy(facts: &Facts<'_>, region: &str) -> Option<Concern> 
         );
         concern(false, text, show(facts))
     })
+}
+
+/// The members that could not replace the leader of their side. Those of a fenced side do not reach each other.
+pub(super) fn sick_members(facts: &Facts<'_>, region: &str) -> Option<Concern> {
+    let cluster =
+        facts.service.last_status(region)?.cluster.as_ref().filter(|_| facts.service.is_open(region))?;
+    let sick = cluster.members.iter().filter(|member| !member.follows && member.agent != cluster.leader);
+    let texts = Vec::from_iter(sick.map(|Member { agent, role, .. }| match role {
+        Ok(Role::Standby) => format!("{agent} does not follow {}", cluster.leader),
+        Ok(role) => format!("{agent} is {}", role.word()),
+        Err(why) => format!("on {agent}, {why}"),
+    }));
+    let text = format!("{} in {region} lacks a member: {}", facts.service.name, texts.join(", and "));
+    (!texts.is_empty()).then(|| concern(false, text, show(facts)))
 }
 
 pub(super) fn false_claim(facts: &Facts<'_>) -> Option<Concern> {

@@ -124,13 +124,20 @@ pub(super) fn stay_beside<'a>(facts: &Facts<'a>) -> Verdict<'a> {
     }
 }
 
-/// Starts the primary, and gives it the permit if it has all data that Baton has seen.
+/// Starts the primary, and gives it the permit if it has all data that Baton has seen. In a cluster, `start` also replaces a leader that is fenced.
 pub(super) fn restore_primary<'a>(facts: &Facts<'a>) -> Verdict<'a> {
     let primary = facts.primary;
     match facts.service.role(primary) {
         _ if !facts.answers(primary) => Pass,
         Some(Role::Primary) if facts.should_primary_stay() && !facts.holds_permit(primary) => {
             Verdict::act(Order::Open(primary.into()), Why::Closed)
+        }
+        Some(Role::Primary)
+            if facts.service.needs_start(primary)
+                && facts.canary.outage().is_some()
+                && !facts.is_overdue() =>
+        {
+            run(facts, Job::Start, primary, Why::MayReturn)
         }
         Some(Role::Stopped) if facts.is_restart_budget_spent() && facts.successor().is_some() => Pass,
         Some(Role::Stopped) if facts.age_ms(primary) < RESTART_GRACE_MS => Wait(Why::Stopped),

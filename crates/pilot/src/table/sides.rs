@@ -117,6 +117,8 @@ pub(super) fn follow<'a>(facts: &Facts<'a>, region: &str) -> Verdict<'a> {
     let is_needed = facts.has_data() && !service.follows(region) && has_had_time_to_connect(facts, region);
     if is_needed && facts.is_sound() && may_change(facts, region) {
         run(facts, Job::Follow, region, Why::NotFollowing)
+    } else if service.needs_start(region) && facts.is_sound() && facts.is_due(Job::Start, region) {
+        run(facts, Job::Start, region, Why::NotFollowing)
     } else {
         Pass
     }
@@ -160,7 +162,7 @@ fn has_had_time_to_connect(facts: &Facts<'_>, region: &str) -> bool {
     let patience_ms = match facts.service.role(region) {
         None => return false,
         Some(Role::Starting) => RECOVERY_MS,
-        Some(Role::Standby) if may_connect => RECONNECT_MS,
+        Some(Role::Standby) if may_connect => RECONNECT_MS + facts.service.healing_ms(region).unwrap_or(0),
         Some(_) => 0,
     };
     primary.asked_ms >= side.since_ms.max(primary.since_ms) + patience_ms

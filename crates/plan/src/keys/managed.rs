@@ -16,9 +16,24 @@ pub(crate) static SIDE: Object = Object {
             Text,
             "The agent on its host, which runs the commands. Default: the only host that has joined in the region, with its address.",
         ),
+        key(
+            "agents",
+            Shape::ListOf(&Or(&Text, &MEMBER)),
+            "With `uses: patroni`: its one to three members. Each is the name of a host that has joined, or a mapping.",
+        ),
         key("host", Text, "The address at which the other sides reach it. A service with data needs it."),
         key("with", Values, "Values that replace those of the service on this side."),
         key("failover", Words(&["never"]), "With `never`, the side is only a replica, and never takes over."),
+    ],
+};
+
+pub(crate) static MEMBER: Object = Object {
+    name: "a member",
+    doc: "One server of a side that is a cluster. The name of its host alone is enough if that has joined.",
+    keys: &[
+        required("agent", Text, "The agent on its host."),
+        key("host", Text, "The address at which all other servers reach it. Default: that of its host."),
+        key("with", Values, "Values that replace those of its side on this member."),
     ],
 };
 

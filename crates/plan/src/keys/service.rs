@@ -29,7 +29,7 @@ pub(crate) static SERVICE_SPEC: Object = Object {
         ),
         key(
             "uses",
-            Word(&["postgres", "redis", "mysql", "haproxy", "systemd", "kubernetes"]),
+            Word(&["postgres", "patroni", "redis", "mysql", "haproxy", "systemd", "kubernetes"]),
             "With `sides`: the driver that operates the servers.",
         ),
         key(

@@ -68,6 +68,14 @@ fn render_facts(side: &ServiceSide) -> Markup {
             Some(share) => { dt { "Share" } dd { progress max="100" value=(share) aria-label="Share" {} " " (share) "\u{a0}%" } },
             None => { dt { "Server" } dd { (baton_report::services::usual_word(&side.role)) } },
         }
+        @if !side.members.is_empty() {
+            dt { "Members" }
+            dd { @for member in &side.members { p {
+                (member.agent) ": " (baton_report::services::usual_word(&member.role))
+                @if member.leads { ", leads" } @else if member.follows { ", follows" }
+                @if member.keeper == "missing" { ", keeper not heard" }
+            } } }
+        }
         @if let Some(person) = &side.drained_by { dt { "Drained by" } dd { (person) } }
         @if !side.primary && side.open.is_some() { dt { "Would lose" } dd { (data_loss(side.loss_ms)) } }
         @if let Some(obstacle) = &side.obstacle { dt { "Failover" } dd { (prose(obstacle)) } }

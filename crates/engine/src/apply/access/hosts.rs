@@ -1,6 +1,7 @@
 //! Lets hosts join, and takes them out with their agents, keepers, coordinators and certificates.
 
 use baton_lease::Lease;
+use baton_plan::managed::Managed;
 
 use crate::access::hosts::{Applicant, Host, HostChange, keeper_name, root_name};
 use crate::log::{Answer, Moment, Rejection, Reply};
@@ -111,6 +112,15 @@ impl State {
         let region = region.ok_or_else(|| {
             Rejection::NotFound(format!("the cluster has no host `{name}`; `baton host list` shows them"))
         })?;
+        let has_member = |file: &Managed| file.members.iter().any(|member| member.agent == name);
+        if let Some(service) =
+            self.automations.services().find(|one| one.managed.as_deref().is_some_and(has_member))
+        {
+            return refuse(format!(
+                "{name} is a member of {}; take it out of its cluster and then out of that file first",
+                service.about.name
+            ));
+        }
         let mut services = Vec::new();
         for service in self.services_on(name, region) {
             let own = service.name;

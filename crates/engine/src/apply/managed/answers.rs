@@ -27,7 +27,7 @@ impl State {
             },
         };
         let was_promoting = service.record.is_promoting() && service.primary() == Some(region);
-        let is_watched = service.file.is_watched;
+        let (is_watched, lossy_elections) = (service.file.is_watched, service.record.history.lossy_elections);
         self.services.change_managed(at, name, Some("its status"), |record| {
             if is_watched {
                 record.forget_divergence(region);
@@ -37,6 +37,9 @@ impl State {
                 record.note_arrival();
             }
         });
+        if self.require_managed(name)?.record.history.lossy_elections > lossy_elections {
+            self.services.change_clients(name, |clients| clients.note_lossy_election(at.stamp.wall_ms));
+        }
         if was_promoting
             && rules.keeps_whole_losses()
             && let Some((run, loss_ms)) = self.late_promotion(name, region)

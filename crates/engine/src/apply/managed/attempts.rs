@@ -31,13 +31,20 @@ impl State {
     /// An agent has returned. If its host has booted or its journal is another, its attempts are over.
     pub(crate) fn note_agent_of_sides(&mut self, at: Moment, join: &Join, is_new: bool) {
         let sides = self.automations.services().filter_map(|service| {
-            service.managed.as_ref()?.side(&join.region).filter(|side| side.agent == join.instance.agent)?;
-            Some(service.about.name.clone())
+            let file = service.managed.as_ref()?;
+            file.servers_in(&join.region).find(|server| server.agent == join.instance.agent)?;
+            Some((service.about.name.clone(), file.has_members()))
         });
-        for name in Vec::from_iter(sides) {
+        for (name, has_members) in Vec::from_iter(sides) {
             self.services.change_managed(at, &name, None, |record| {
                 record.note_change(&join.region, at.stamp.time_ms);
-                if is_new {
+                if is_new && has_members {
+                    record.end_attempts_of_members(
+                        &join.region,
+                        |agent| agent == join.instance.agent,
+                        at.stamp.time_ms,
+                    );
+                } else if is_new {
                     record.note_boot(&join.region, at.stamp.time_ms);
                 }
             });

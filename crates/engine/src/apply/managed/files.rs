@@ -200,8 +200,16 @@ impl State {
                 "a service cannot gain or lose `drain`; delete it with `baton service delete {name}`, and apply the file again"
             ));
         }
+        if new.managed.as_ref().is_some_and(|new| new.has_members() != service.file.has_members()) {
+            return refuse(format!(
+                "the sides of a service cannot become clusters, or stop being clusters; apply the file with `failover: watch` first, or delete it with `baton service delete {name}`"
+            ));
+        }
         let address = |file: &Managed| {
-            let side = file.side(service.primary()?)?;
+            let leader = service.server(service.primary()?)?;
+            let side = file
+                .servers_in(&leader.region)
+                .find(|own| !file.has_members() || own.agent == leader.agent)?;
             Some(["host", "port"].map(|key| side.values.get(key).cloned()))
         };
         if service.record.pause.is_none()

@@ -20,7 +20,7 @@ fn is_at(keeper: &KeeperId, host: &str) -> bool {
 }
 
 impl State {
-    /// The services with data whose side in a region has this agent.
+    /// The services with data whose side in a region has this agent, and no members.
     pub(crate) fn services_on<'a>(
         &'a self,
         agent: &'a str,
@@ -31,7 +31,9 @@ impl State {
             .filter(|_| self.rules().binds_hosts())
             .filter_map(|name| self.records().managed(name));
         all.filter(move |service| {
-            service.file.has_data() && service.file.side(region).is_some_and(|side| side.agent == agent)
+            service.file.has_data()
+                && !service.file.has_members()
+                && service.file.side(region).is_some_and(|side| side.agent == agent)
         })
     }
 
@@ -68,7 +70,7 @@ impl State {
         let old = self
             .records()
             .managed(&new.about.name)
-            .filter(|old| old.lease.is_some() && self.rules().numbers_servers());
+            .filter(|old| old.lease.is_some() && !old.file.has_members() && self.rules().numbers_servers());
         let Some((old, new)) = old.zip(new.managed.as_deref()) else { return Vec::new() };
         let former_keeper = |side: &ManagedSide| {
             let earlier = old.file.side(&side.region)?.value("host");
@@ -110,7 +112,7 @@ impl State {
     /// Refuses a new side whose agent would operate one server, while clients and copies use another.
     pub(super) fn require_matching_hosts(&self, name: &str, new: &Managed) -> Result<(), Rejection> {
         let (hosts, old) = (&self.access.hosts.by_name, self.records().managed(name));
-        for side in new.sides.iter().filter(|_| new.has_data()) {
+        for side in new.servers().iter().filter(|_| new.has_data()) {
             let (ManagedSide { region, agent, .. }, address) = (side, side.value("host"));
             let known = old.as_ref().and_then(|old| old.file.side(region));
             if known.is_none_or(|known| known.agent != *agent || known.value("host") != address)
@@ -133,7 +135,7 @@ impl State {
         service: &ManagedService<'_>,
         new: &Managed,
     ) -> Result<(), Rejection> {
-        for side in &new.sides {
+        for side in new.sides.iter().filter(|_| !new.has_members()) {
             let (name, region, host) = (service.name, &side.region, side.value("host"));
             if service
                 .file

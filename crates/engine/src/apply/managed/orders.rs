@@ -50,7 +50,8 @@ impl State {
     pub fn abandoned_follow(&self, service: &ManagedService<'_>, region: &str) -> Option<(&Run, StepIndex)> {
         let (token, _) =
             service.record.sides.get(region)?.attempts.iter().find(|(_, verb)| **verb == Verb::Follow)?;
-        let (id, index) = service.agent(region)?.open.get(token)?;
+        let (id, index) =
+            service.file.servers_in(region).find_map(|server| service.agent_of(server)?.open.get(token))?;
         let run = self
             .runs
             .get(id)
@@ -209,6 +210,22 @@ impl State {
         Ok(Task::new(job, &from, side, at.stamp.time_ms))
     }
 
+    /// A plan has the values of each side's first member, unless these replace them.
+    fn params_of_actors(&self, name: &str, plan: &str) -> Vec<(String, String)> {
+        let service = self.records().managed(name).filter(|service| service.file.has_members());
+        let Some((service, version)) = service.zip(self.newest_version(plan)) else { return Vec::new() };
+        let actors = service.file.sides.iter().filter_map(|side| service.actor(&side.region));
+        let all = actors.flat_map(|actor| {
+            let values = actor
+                .values
+                .iter()
+                .map(|(name, value)| (name.as_str(), value))
+                .chain([("agent", &actor.agent)]);
+            values.map(|(name, value)| (format!("{name}-in-{}", actor.region), value.clone()))
+        });
+        all.filter(|(name, _)| version.plan.params.iter().any(|param| param.name == *name)).collect()
+    }
+
     /// Starts the run of a task, and returns its id. A move replaces an earlier one.
     pub(crate) fn start_task(
         &mut self,
@@ -234,8 +251,10 @@ impl State {
             }
             _ => {}
         }
-        let params = params.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+        let mut params =
+            BTreeMap::from_iter(params.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())));
         let plan = task.job.plan(name);
+        params.extend(self.params_of_actors(name, &plan));
         self.require_plan(&plan)?;
         if let Some(earlier) =
             self.managed_move(name).filter(|_| task.job == Job::Move).map(|(id, _)| id.to_owned())

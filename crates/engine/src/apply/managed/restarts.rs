@@ -67,7 +67,9 @@ impl State {
         let ManagedService { name, file, record, .. } = service;
         let successors = file.sides.iter().filter(|side| side.may_take_over).count();
         let maintained = self.records().maintained_service().filter(|other| maintains || other == name);
-        Some(if record.open_restart().is_some() {
+        Some(if file.has_members() {
+            "its sides restart their own members, as with `patronictl restart`".to_owned()
+        } else if record.open_restart().is_some() {
             format!("another restart is under way; wait for it, or run `{}`", Next::CancelRestart(name))
         } else if let Some(other) = maintained {
             format!("a host of {other} is being maintained; wait for that, or see `baton status {other}`")

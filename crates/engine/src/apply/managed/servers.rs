@@ -10,7 +10,7 @@ use crate::state::State;
 /// The sides whose servers Baton operates. For an active-active service, it operates only the balancers.
 fn servers(service: &Service) -> &[ManagedSide] {
     match &service.managed {
-        Some(file) if Topology::of(service) != Some(Topology::ActiveActive) => &file.sides,
+        Some(file) if Topology::of(service) != Some(Topology::ActiveActive) => file.servers(),
         _ => &[],
     }
 }

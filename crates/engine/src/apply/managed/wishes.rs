@@ -192,6 +192,8 @@ impl State {
             return Err(Rejection::Refused(format!(
                 "Baton manages {name}, and its primary is another side; move it with `baton service move {name} --to {region}`"
             )));
+        } else if !is_active && is_seen && service.file.has_members() {
+            return self.declare_members_off(at, request, (name, region));
         } else if !is_active && is_seen {
             return Err(Rejection::Refused(format!(
                 "the host of {name} in {region} answers, so Baton needs no word for it; to stop its server, run `baton service pause {name}` first"
@@ -210,6 +212,40 @@ impl State {
                 record.note_change(region, now_ms);
             }
             record.end_attempts(|own, _| !is_active && own == region, false, now_ms);
+        });
+        self.finish_deletion(at, name);
+        Ok(Answer::Done)
+    }
+
+    /// The word for a side whose other members answer concerns only those without a keeper that Baton knows.
+    fn declare_members_off(&mut self, at: Moment, request: &Request, (name, region): (&str, &str)) -> Reply {
+        let service = self.require_managed(name)?;
+        let unheard = service.file.servers_in(region).filter(|member| service.keeper_of(member).is_none());
+        let (off, on): (Vec<_>, Vec<_>) = unheard.cloned().partition(|member| {
+            let has_new_keeper = service
+                .lease
+                .zip(service.place_of(member))
+                .is_some_and(|(lease, place)| lease.seen().keepers[place].is_some());
+            has_new_keeper || !service.can_act(member)
+        });
+        if let Some(member) = on.first() {
+            return Err(Rejection::Refused(format!(
+                "the host of {} answers; start its keeper",
+                member.agent
+            )));
+        } else if off.is_empty() {
+            return Err(Rejection::Refused(format!(
+                "all members of {name} in {region} answer, so Baton needs no word for them"
+            )));
+        }
+        self.services.change_lease(at, (name, region), Lease::declare_missing_off);
+        self.services.change_lease(at, (name, region), Lease::replace_keeper);
+        self.services.change_managed(at, name, Some(&request.operator), |record| {
+            record.end_attempts_of_members(
+                region,
+                |agent| off.iter().any(|one| one.agent == agent),
+                at.stamp.time_ms,
+            );
         });
         self.finish_deletion(at, name);
         Ok(Answer::Done)

@@ -1,6 +1,6 @@
 //! Records what the leader has heard from the keepers of a service.
 
-use baton_lease::{Observation, Opening};
+use baton_lease::{Observation, Opening, region_of};
 
 use crate::access::audit::AuditedCommand;
 use crate::log::{Answer, Moment, Reply, Request};
@@ -16,7 +16,7 @@ impl State {
     ) -> Reply {
         self.services.observe_lease(at, name, seen, closed_for_ms);
         for status in seen.keepers.iter().flatten() {
-            let region = &status.keeper.region;
+            let region = region_of(&status.keeper.region);
             if let Some(Opening { operator, reason, wall_ms, .. }) = &status.opening
                 && self.services.note_opening((name, region), *wall_ms)
             {

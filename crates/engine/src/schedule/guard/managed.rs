@@ -77,6 +77,12 @@ impl Transition<'_> {
         {
             return Some(refuse(format!("its host has the primary of {}", other.name)));
         }
+        let member =
+            Verb::member_of_step(&self.step(index).name).and_then(|place| service.file.members.get(place));
+        if let Some(member) = member.filter(|member| member.region != task.side || !service.can_act(member)) {
+            let why = if member.region == task.side { "takes no steps" } else { "is in the other side" };
+            return Some(Verdict::Skip(format!("{} {why}", member.agent).into()));
+        }
         let judge =
             Judge { service, task, is_graceful, runnable_ms: state.runnable_ms.unwrap_or(task.began_ms) };
         Some(match judge.judge(verb).err() {
@@ -134,6 +140,7 @@ impl Judge<'_> {
             }
             (_, Verb::Start) => match service.role(side) {
                 None | Some(Role::Stopped) => self.start(),
+                Some(_) if service.needs_start(side) => self.require_idle(side),
                 Some(role) => skip(format!("{side} is {}", role.word())),
             },
             (_, Verb::Check | Verb::Prepare) => {
@@ -265,7 +272,7 @@ impl Judge<'_> {
         let mut next = lease.clone();
         change(&mut next, side, self.service.now.time_ms);
         match progress(&next, side) {
-            Progress::Blocked(missing) => Err(self.object(&lease.regions()[missing], Obstacle::NoKeeper)),
+            Progress::Blocked(missing) => Err(self.object(lease.region(missing), Obstacle::NoKeeper)),
             _ if next != *lease => Err(Verdict::ChangeLease(self.service.name.to_owned(), Box::new(next))),
             Progress::Done => Ok(()),
             _ => Err(Verdict::Wait(Blocker::Lease)),
@@ -274,8 +281,9 @@ impl Judge<'_> {
 
     fn close(&self, region: &str) -> Result<(), Verdict> {
         let is_lost = self.service.is_declared_lost(region);
-        let is_fallback =
-            self.service.rules.keeps_closed_candidates() && self.service.fallback_loss_ms(region).is_some();
+        let is_fallback = self.service.rules.keeps_closed_candidates() && self.service.fallback_loss_ms(region).is_some()
+            // While a member of the primary is away, no witness could take its place.
+            || self.service.file.has_members();
         let end = if is_fallback { Lease::close_as_fallback } else { Lease::close };
         let close = |lease: &mut Lease, side, now_ms| {
             end(lease, side, now_ms);

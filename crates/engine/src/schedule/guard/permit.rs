@@ -28,12 +28,12 @@ impl Transition<'_> {
         }
         let (mut next, other) = (lease.clone(), lease.rival(own)?);
         next.claim(own, self.now_ms());
-        if self.is_switched_off(service, &lease.regions()[other]) {
+        if self.is_switched_off(service, lease.region(other)) {
             next.note_power_off(other, self.now_ms());
         }
         if let Progress::Blocked(missing) = next.handover(own) {
             let breach = if lease.has_fault(missing) { Breach::FaultyKeeper } else { Breach::NoKeeper };
-            let warning = LimitWarning::new(service, region, breach(lease.regions()[missing].clone()));
+            let warning = LimitWarning::new(service, region, breach(lease.region(missing).to_owned()));
             if let Some(question) = self.ask_unless_overridden(index, warning) {
                 return Some(question);
             }

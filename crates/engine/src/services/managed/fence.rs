@@ -47,14 +47,17 @@ impl<'a> ManagedService<'a> {
     /// Whether a side is an open copy whose keeper could end the primary's permit by waiting.
     pub fn is_witness(&self, region: &str) -> bool {
         let is_fallback = self.rules.has_fallbacks() && !self.is_open(region);
-        !is_fallback && self.lease_of(region).is_some_and(|(lease, side)| lease.witnesses().contains(side))
+        !is_fallback
+            && self
+                .lease_of(region)
+                .is_some_and(|(lease, side)| !(lease.witnesses() & lease.members(side)).is_empty())
     }
 
     /// A side that must be closed before this one serves, and cannot be: the primary, or the goal of an earlier move.
     pub fn unfenced(&self, region: &str) -> Option<&'a str> {
         let holder = self.lease.and_then(|lease| {
             let holder = lease.permit()?.holder;
-            matches!(lease.ending(holder), Progress::Blocked(_)).then(|| lease.regions()[holder].as_str())
+            matches!(lease.ending(holder), Progress::Blocked(_)).then(|| lease.region(holder))
         });
         self.primary().into_iter().chain(holder).find(|other| *other != region && !self.can_fence(other))
     }
@@ -69,8 +72,9 @@ impl<'a> ManagedService<'a> {
 
     /// The host and the port of a side, if its keeper is heard and does not protect them.
     pub(crate) fn unprotected_address(&self, region: &str) -> Option<String> {
-        let (lease, side) = self.lease_of(region)?;
-        unprotected_address(&self.file.side(region)?.values, lease.keeper(side)?)
+        self.file
+            .servers_in(region)
+            .find_map(|server| unprotected_address(&server.values, self.keeper_of(server)?))
     }
 
     /// Whether Baton can make sure that a side answers no client, without stopping it.
@@ -92,7 +96,7 @@ impl<'a> ManagedService<'a> {
     pub fn blocking_rival(&self, region: &str) -> Option<&'a str> {
         let (lease, side) = self.lease_of(region)?;
         let Progress::Blocked(rival) = lease.handover(side) else { return None };
-        (rival != side).then(|| lease.regions()[rival].as_str())
+        Some(lease.region(rival)).filter(|rival| *rival != region)
     }
 
     /// Whether the permit can pass to a side.

@@ -1,5 +1,7 @@
 //! Why a side cannot become the primary, and what a person can do about that.
 
+use baton_plan::managed::ManagedSide;
+
 use super::ManagedService;
 use crate::managed::{Acceptance, Next, Role};
 use crate::wording::Term;
@@ -58,7 +60,7 @@ impl<'a> ManagedService<'a> {
 
     /// An obstacle as a sentence for people.
     pub fn describe(&self, region: &str, obstacle: Obstacle) -> String {
-        let agent = self.file.side(region).map_or("", |side| &side.agent);
+        let agent = self.actor(region).map_or("", |side| &side.agent);
         let failure = self.record.sides.get(region).and_then(|side| side.failure.as_ref());
         let is_silent = self.agent(region).is_some_and(|agent| !agent.live);
         match (obstacle, failure) {
@@ -105,7 +107,8 @@ impl<'a> ManagedService<'a> {
 
     /// The step with which a person makes sure that a side takes no writes.
     pub fn way_to_fence(&self, region: &'a str) -> Next<'a> {
-        if self.lacks_only_keeper(region) {
+        let is_on = |server: &ManagedSide| self.can_act(server) && self.keeper_of(server).is_none();
+        if self.lacks_only_keeper(region) || self.file.servers_in(region).any(is_on) {
             Next::CheckKeeper(region)
         } else {
             Next::DeclareOff(self.name, region)

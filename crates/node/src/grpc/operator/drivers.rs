@@ -30,7 +30,7 @@ pub(super) fn usable_form(
     let name = &service.about.name;
     // Any agent may be chosen to send the canary.
     let needs_all = service.canary.as_ref().is_some_and(|canary| canary.is_sent_by_driver());
-    let is_needed = |agent: &&String| needs_all || file.sides.iter().any(|side| side.agent == **agent);
+    let is_needed = |agent: &&String| needs_all || file.servers().iter().any(|side| side.agent == **agent);
     let old = Vec::from_iter(old_agents.iter().filter(is_needed).cloned());
     let remedy = if !old.is_empty() {
         format!("upgrade the agents {}", old.join(", "))

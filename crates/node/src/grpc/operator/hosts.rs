@@ -276,7 +276,7 @@ fn views(state: &State) -> Vec<HostView> {
         );
     }
     for service in state.automations.services() {
-        for side in service.managed.iter().flat_map(|file| &file.sides) {
+        for side in service.managed.iter().flat_map(|file| file.servers()) {
             if let Some(host) = all.get_mut(&side.agent) {
                 host.services.insert(service.about.name.clone(), side.value("port").parse().unwrap_or(0));
             }

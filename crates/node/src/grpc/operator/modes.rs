@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use baton_engine::State;
+use baton_engine::services::lease_name;
 use baton_plan::Automation;
-use baton_plan::finding::{self, Finding};
+use baton_plan::finding::{self, Finding, FindingKind};
 use baton_plan::managed::{Managed, ManagedSide};
 use baton_plan::service::Service;
 use futures::future::join_all;
@@ -57,7 +58,7 @@ impl OperatorService {
                 obstacles.extend(find_outdated(&term, service, file));
             } else if was_watched != Some(false) {
                 questions.extend(
-                    file.sides.iter().map(|side| examine(&term, name, file, side, was_watched.is_some())),
+                    file.servers().iter().map(|side| examine(&term, name, file, side, was_watched.is_some())),
                 );
             }
             if file.is_watched && was_watched == Some(false) {
@@ -74,9 +75,9 @@ fn find_outdated(term: &LeaderTerm, service: &Service, file: &Managed) -> Option
     // Any agent may be chosen to send the canary.
     let needs_all = service.canary.as_ref().is_some_and(|canary| canary.is_sent_by_driver());
     let mut agents = term.sessions().agents_before(FIRST_WATCHING_RELEASE);
-    agents.retain(|agent| needs_all || file.sides.iter().any(|side| side.agent == *agent));
+    agents.retain(|agent| needs_all || file.servers().iter().any(|side| side.agent == *agent));
     let mut old = Vec::from_iter(agents.iter().map(|agent| format!("the agent {agent}")));
-    for ManagedSide { region, agent, .. } in &file.sides {
+    for ManagedSide { region, agent, .. } in file.servers() {
         let mut keepers = outdated_in(term, region);
         term.cluster.read(|state| {
             keepers.retain(|name| state.access.hosts.of_keeper(name).is_none_or(|(host, _)| host == agent))
@@ -107,7 +108,9 @@ async fn examine(
             .await;
     let answer = answer.unwrap_or_else(|_| Err("it takes too long".to_owned()));
     let counts = |one: &Finding| {
-        (one.name == finding::RIVAL || was_watched && one.name == finding::PRIVILEGES)
+        (one.name == finding::RIVAL
+            || one.kind == FindingKind::Unfit && file.has_members()
+            || was_watched && one.name == finding::PRIVILEGES)
             && !one.is_accepted(|name| side.value(name))
     };
     let text = match answer.and_then(|text| Finding::parse_all(&text)) {
@@ -117,5 +120,5 @@ async fn examine(
         ),
         Err(_) => return None,
     };
-    Some(format!("{service} in {}: {text}", side.region))
+    Some(format!("{service} in {}: {text}", lease_name(file, side)))
 }

@@ -114,7 +114,7 @@ impl OperatorService {
 fn timed_holder(state: &State, name: &str) -> Option<String> {
     let lease = state.managed(name, state.stamp).filter(|service| service.record.pause.is_none())?.lease?;
     let holder = lease.permit().filter(|permit| matches!(permit.grant, Grant::Timed(_)))?.holder;
-    (lease.health(holder) != Ports::RunOut).then(|| lease.regions()[holder].clone())
+    (lease.health(holder) != Ports::RunOut).then(|| lease.region(holder).to_owned())
 }
 
 /// Why the servers and keepers of a paused service cannot be stopped yet.
@@ -126,6 +126,6 @@ fn pending_pause(state: &State, name: &str) -> Option<String> {
     let (lease, permit) = service.lease.and_then(|lease| Some((lease, lease.permit()?)))?;
     let is_safe = permit.grant == Grant::Revoked
         || permit.grant == Grant::Untimed && lease.has_confirmed(permit.holder);
-    let holder = &lease.regions()[permit.holder];
+    let holder = lease.region(permit.holder);
     (!is_safe).then(|| format!("the keeper in {holder} has not confirmed that its lease no longer expires"))
 }

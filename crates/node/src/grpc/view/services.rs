@@ -41,7 +41,9 @@ pub(crate) fn service(state: &State, name: &str, is_listed: bool) -> Option<api:
             .collect(),
         sides: managed
             .iter()
-            .flat_map(|managed| managed.file.sides.iter().map(|one| side(managed, one)))
+            .flat_map(|managed| {
+                managed.file.sides.iter().filter_map(|one| Some(side(managed, managed.server(&one.region)?)))
+            })
             .collect(),
         canary: clients::canary(record.clients()),
         availability: state
@@ -196,7 +198,32 @@ fn side(service: &ManagedService<'_>, side: &ManagedSide) -> api::ManagedSideVie
         has_own_commits: !service.file.is_watched
             && service.record.sides.get(region).is_some_and(SideState::has_own_commits),
         sick: share.is_some_and(|share| share.is_sick),
+        members: service
+            .file
+            .members
+            .iter()
+            .filter(|one| one.region == region)
+            .map(|one| member(service, one))
+            .collect(),
     }
+}
+
+fn member(service: &ManagedService<'_>, member: &ManagedSide) -> api::SideMemberView {
+    let cluster = service.last_status(&member.region).and_then(|status| status.cluster.as_ref());
+    let own = cluster.and_then(|cluster| cluster.members.iter().find(|own| own.agent == member.agent));
+    let has_leader = matches!(service.role(&member.region), Some(Role::Primary | Role::Standby));
+    api::SideMemberView {
+        agent: member.agent.clone(),
+        host: member.value("host").to_owned(),
+        role: own.and_then(|own| own.role.clone().ok()).map_or("unknown", Role::word).to_owned(),
+        leads: has_leader && cluster.is_some_and(|cluster| cluster.leader == member.agent),
+        follows: own.is_some_and(|own| own.follows),
+        keeper: describe_keeper(service.keeper_of(member)).to_owned(),
+    }
+}
+
+fn describe_keeper(keeper: Option<&baton_lease::Status>) -> &'static str {
+    keeper.map_or("missing", |status| if status.is_open { "open" } else { "closed" })
 }
 
 fn region(if_lost: Option<api::PlanReadiness>, status: RegionStatus) -> api::ServiceRegionView {
@@ -211,17 +238,14 @@ fn region(if_lost: Option<api::PlanReadiness>, status: RegionStatus) -> api::Ser
 
 fn lease(lease: &Lease, summary: String, gaps: impl Iterator<Item = RenewalGap>) -> api::ServiceLeaseView {
     let granted = lease.permit().filter(|permit| permit.grants(permit.holder));
-    let keeper = |(side, region): (usize, &String)| {
-        let word =
-            lease.keeper(side).map_or("missing", |status| if status.is_open { "open" } else { "closed" });
-        (region.clone(), word.to_owned())
-    };
+    let keeper =
+        |side: usize| (lease.region(side).to_owned(), describe_keeper(lease.keeper(side)).to_owned());
     api::ServiceLeaseView {
         summary,
-        holder: granted.map(|permit| lease.regions()[permit.holder].clone()).unwrap_or_default(),
+        holder: granted.map(|permit| lease.region(permit.holder).to_owned()).unwrap_or_default(),
         permit: lease.permit().map_or(0, |permit| permit.number),
         lasts_ms: lease.timer_ms(),
-        keepers: lease.regions().iter().enumerate().map(keeper).collect(),
+        keepers: lease.sides().iter().map(keeper).collect(),
         gaps: Vec::from_iter(gaps.map(|gap| api::RenewalGapView {
             lasted_ms: gap.lasted_ms,
             ended_ms: gap.ended_wall_ms,

@@ -2,6 +2,7 @@
 
 mod dns;
 mod drivers;
+mod members;
 mod plans;
 mod poolers;
 mod sides;
@@ -88,15 +89,18 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, hosts: &UsedHosts) -> 
     if let Some(field) = fields.get("failover").filter(|_| is_watched && !has_data) {
         field.report_at_key("Baton watches only services with data", "write `failover: ask`");
     }
-    let sides = sides::read(&fields, driver.as_ref(), has_data, hosts)?;
+    let servers = sides::read(&fields, driver.as_ref(), has_data, hosts)?;
+    let mut sides = servers.clone();
+    sides.dedup_by(|next, first| next.region == first.region);
+    let has_members = driver.as_ref().is_some_and(Driver::has_members);
     if is_active_active {
         check_active_active(&fields, &sides);
     }
-    let of_name = optional(fields.get("dns").map(|field| dns::commands(field, &sides)))?;
-    let verbs = Verbs::read(&fields, driver.as_ref(), of_name.as_ref(), &sides)?;
+    let of_name = optional(fields.get("dns").map(|field| dns::commands(field, &servers)))?;
+    let verbs = Verbs::read(&fields, driver.as_ref(), of_name.as_ref(), &servers)?;
     let (lease_ms, rpo_ms) = protection(&fields, &sides, has_data, interval_ms?)?.unzip();
 
-    let about = about?;
+    let (about, members) = (about?, if has_members { servers } else { Vec::new() });
     let mut managed = Managed {
         status: verbs.probe("status", &about.name)?,
         examine: verbs.probe("examine", &about.name),
@@ -107,10 +111,11 @@ pub(super) fn read(spec: Field<'_>, about: Option<About>, hosts: &UsedHosts) -> 
         locate: verbs.probe("locate", &about.name),
         has_running_spares: spare(&fields, has_data || is_active_active)?,
         interval_ms: interval_ms?,
-        plans: plans::generate(&about, &sides, &verbs, lease_ms),
+        plans: plans::generate(&about, &sides, &members, &verbs, lease_ms),
         is_automatic: failover? != Failover::Ask,
         is_watched,
         sides,
+        members,
         rpo_ms,
         beside,
         driver: Some(driver.map_or_else(|| managed::Driver::new(None, &[]), |driver| driver.stored())),

@@ -76,9 +76,12 @@ fn secret(field: Field<'_>) -> Option<String> {
 }
 
 fn values(dns: Field<'_>, to: Option<Field<'_>>, sides: &[ManagedSide]) -> Option<BTreeMap<String, String>> {
-    let mut all = BTreeMap::from_iter(
-        sides.iter().map(|side| (side.region.clone(), side.value("host").to_lowercase())),
-    );
+    // The leader of a cluster changes, so the name must lead to a balancer or an alias of that region.
+    let address = |side: &ManagedSide| match sides.iter().filter(|one| one.region == side.region).count() {
+        1 => side.value("host").to_lowercase(),
+        _ => String::new(),
+    };
+    let mut all = BTreeMap::from_iter(sides.iter().map(|side| (side.region.clone(), address(side))));
     if let Some(to) = &to {
         let entries = to.read_entries("write `to: {east: 203.0.113.7, west: 198.51.100.7}`")?;
         let read = entries.into_iter().map(|(region, field)| {
@@ -95,7 +98,7 @@ fn values(dns: Field<'_>, to: Option<Field<'_>>, sides: &[ManagedSide]) -> Optio
     match all.iter().find(|(_, value)| value.is_empty()) {
         Some((region, _)) => dns.refuse(
             format!("the side in {region} has no address for the name"),
-            "give the side a `host`, or the name a value under `to`",
+            "give the side a `host`, or the name a value under `to`. For several members, that is their balancer",
         ),
         None => Some(all),
     }

@@ -9,8 +9,9 @@ use crate::managed::{self, Capability, ManagedSide};
 use crate::nearest::is_same;
 use crate::plan::Param;
 
-const DRIVERS: [(&str, &str); 6] = [
+const DRIVERS: [(&str, &str); 7] = [
     ("postgres", include_str!("../../../../drivers/postgres.yaml")),
+    ("patroni", include_str!("../../../../drivers/patroni.yaml")),
     ("redis", include_str!("../../../../drivers/redis.yaml")),
     ("mysql", include_str!("../../../../drivers/mysql.yaml")),
     ("haproxy", include_str!("../../../../drivers/haproxy.yaml")),
@@ -32,6 +33,9 @@ pub(super) struct Driver {
 /// The request that the driver with this name brings.
 pub(in crate::check::automation) fn driver_canary(name: &str, is_watching: bool) -> Option<Node> {
     let file = file_of(name)?;
+    if let Some(other) = file.child_node("canaryOf") {
+        return driver_canary(other.text()?, is_watching);
+    }
     if is_watching { file.child_node("watch")? } else { &file }.child_node("canary").cloned()
 }
 
@@ -75,6 +79,11 @@ impl Driver {
         managed::Driver::new(Some(self.name), sentinel.as_slice())
     }
 
+    /// Whether each of its sides is a cluster.
+    pub(super) fn has_members(&self) -> bool {
+        self.file.child_node("members").is_some()
+    }
+
     /// Whether it is written in Rust, and knows its own defaults.
     pub(super) fn is_native(&self) -> bool {
         self.file.child_node("native").is_some()
@@ -85,7 +94,8 @@ impl Driver {
         let default =
             self.params.iter().find(|param| param.name == name).and_then(|param| param.default.as_deref());
         let is_for_canary = CLIENT_LOGIN.iter().any(|(own, _)| *own == name);
-        name == "password" || !is_for_canary && sides.iter().any(|side| Some(side.value(name)) != default)
+        ["password", "api-password"].contains(&name)
+            || !is_for_canary && sides.iter().any(|side| Some(side.value(name)) != default)
     }
 
     /// One of its commands. `has_value` says whether a parameter is given, because `onlyWith` can require that.

@@ -23,6 +23,7 @@ const REAL: [Setting; 2] = [Setting::Graceful, Setting::Ungraceful];
 pub(super) fn generate(
     about: &About,
     sides: &[ManagedSide],
+    members: &[ManagedSide],
     verbs: &Verbs,
     lease_ms: Option<u64>,
 ) -> Vec<Plan> {
@@ -42,13 +43,14 @@ pub(super) fn generate(
         (Job::Drain, &[Drain], "Take a side out of the traffic."),
         (Job::Admit, &[Admit], "Give a side a share of its traffic."),
     ];
-    let generator = Generator { about, sides, verbs, lease_ms };
+    let generator = Generator { about, sides, members, verbs, lease_ms };
     jobs.into_iter().filter_map(|(job, steps, description)| generator.plan(job, steps, description)).collect()
 }
 
 struct Generator<'a> {
     about: &'a About,
     sides: &'a [ManagedSide],
+    members: &'a [ManagedSide],
     verbs: &'a Verbs,
     lease_ms: Option<u64>,
 }
@@ -61,6 +63,9 @@ impl Generator<'_> {
     /// `None` if the service lacks the verbs.
     fn plan(&self, job: Job, verbs: &[Verb], description: &str) -> Option<Plan> {
         let mut steps = Vec::from_iter(verbs.iter().filter_map(|verb| self.step(job, *verb)));
+        if job == Job::Follow && !self.members.is_empty() {
+            steps = self.steps_of_members()?;
+        }
         (1..steps.len()).for_each(|index| steps[index].needs = vec![index - 1]);
         let is_checked = job == Job::Move && self.sides.len() > 1;
         let plan = Plan {
@@ -75,6 +80,27 @@ impl Generator<'_> {
         (!plan.steps.is_empty()).then_some(plan)
     }
 
+    /// Each member follows by itself, and the cluster then starts as a whole. The engine skips the members of the other side.
+    fn steps_of_members(&self) -> Option<Vec<Step>> {
+        let steps = self.members.iter().enumerate().map(|(index, member)| {
+            let mut step = self.step(Job::Follow, Verb::Follow)?;
+            for binding in &mut step.with {
+                member
+                    .values
+                    .get(&binding.name)
+                    .into_iter()
+                    .for_each(|own| binding.value = Template::literal(own));
+            }
+            Some(Step {
+                name: Verb::Follow.step_of(index),
+                description: Some(format!("Let the member on {} follow.", member.agent)),
+                agents: Since(Some(Box::new(AgentChoice::Name(Template::literal(&member.agent))))),
+                ..step
+            })
+        });
+        steps.chain([self.step(Job::Follow, Verb::Start)]).collect()
+    }
+
     fn verb(&self, name: &str, variables: &[(&str, &str)]) -> Option<StepTemplate> {
         self.verbs.get(name, &self.about.name, variables)
     }
@@ -82,8 +108,9 @@ impl Generator<'_> {
     /// The values in which the sides differ. The agent is always one of them.
     fn differing(&self) -> impl Iterator<Item = &str> {
         let first = self.sides.iter().take(1).flat_map(|side| &side.values);
-        let differing =
-            first.filter(|(name, value)| self.sides.iter().any(|side| side.values[*name] != **value));
+        let differing = first.filter(|(name, value)| {
+            self.sides.iter().chain(self.members).any(|side| side.values[*name] != **value)
+        });
         differing.map(|(name, _)| name.as_str()).chain(["agent"])
     }
 

@@ -19,7 +19,9 @@ pub(super) fn read(
 ) -> Option<Vec<Pooler>> {
     let Some(field) = fields.get("poolers") else { return Some(Vec::new()) };
     let items = field.read_items("write `poolers: [app-1, app-2]`, with the agents on their hosts");
-    if !has_data || fields.get("uses").is_some_and(|uses| uses.node.text() != Some("postgres")) {
+    if !has_data
+        || fields.get("uses").is_some_and(|uses| !matches!(uses.node.text(), Some("postgres" | "patroni")))
+    {
         return field.refuse("only a PostgreSQL can have poolers", "remove `poolers`");
     } else if items.len() > MAX_POOLERS {
         return field

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use super::drivers::{CLIENT_LOGIN, Driver};
+use super::members::{self, Place};
 use crate::check::automation::dataset::region;
 use crate::check::field::{Field, all_valid, optional};
 use crate::check::fields::Fields;
@@ -38,6 +39,7 @@ const MAX_REGION_BYTES: usize = 40;
 const MAX_VALUES: usize = 64;
 const MAX_VALUE_BYTES: usize = 4096;
 
+/// The sides, or all of their members.
 pub(super) fn read(
     fields: &Fields<'_>,
     driver: Option<&Driver>,
@@ -61,28 +63,44 @@ pub(super) fn read(
             help,
         );
     }
+    let has_members = driver.is_some_and(Driver::has_members);
+    if has_members && count != 2 {
+        return field.refuse("a service whose sides are clusters has two sides", "remove a side");
+    }
     let defaults = driver.iter().flat_map(|driver| &driver.params);
     let mut shared: Values =
         defaults.filter_map(|param| Some((param.name.clone(), param.default.clone()?))).collect();
     shared.extend(optional(fields.get("with").map(|with| values(with, driver)))?.unwrap_or_default());
-    let mut sides = all_valid(items.iter().map(|item| side(*item, &shared, driver, has_data, hosts)))?;
-    for (index, (side, item)) in sides.iter().zip(&items).enumerate() {
+    let read = all_valid(items.iter().map(|item| side(*item, &shared, driver, has_data, hosts)))?;
+    let places = Vec::from_iter(read.iter().enumerate().flat_map(|(place, own)| vec![place; own.len()]));
+    let mut sides = read.concat();
+    for (index, side) in sides.iter().enumerate() {
+        let item = items[places[index]];
         if index == 0 && !side.may_take_over {
             return item.refuse(
                 "the first side is home, so it cannot have `failover: never`",
                 "list this side later",
             );
         }
-        for earlier in &sides[..index] {
-            if earlier.region == side.region {
+        for (earlier, place) in sides[..index].iter().zip(&places) {
+            if earlier.region == side.region && *place != places[index] {
                 return item.refuse(
                     format!("two sides are in {}", side.region),
                     "give each side a region of its own",
                 );
             } else if earlier.agent == side.agent {
                 return item.refuse(
-                    format!("two sides have the agent {}", shortened(&side.agent)),
+                    format!(
+                        "two {} have the agent {}",
+                        if has_members { "members" } else { "sides" },
+                        shortened(&side.agent)
+                    ),
                     "name the agent on each side's host",
+                );
+            } else if has_members && share_host(earlier, side) {
+                return item.refuse(
+                    format!("{} and {} have the same host", earlier.agent, side.agent),
+                    "give each member a host of its own",
                 );
             } else if has_data && share_host(earlier, side) {
                 return item.refuse(
@@ -91,6 +109,9 @@ pub(super) fn read(
                 );
             }
         }
+    }
+    if has_members {
+        members::introduce(field, &mut sides)?;
     }
     let mut names = BTreeSet::from_iter(sides.iter().flat_map(|side| side.values.keys().cloned()));
     names.extend(["host", "port"].map(str::to_owned));
@@ -116,7 +137,7 @@ fn side(
     driver: Option<&Driver>,
     has_data: bool,
     hosts: &UsedHosts,
-) -> Option<ManagedSide> {
+) -> Option<Vec<ManagedSide>> {
     let fields = if field.node.text().is_some() { None } else { Some(field.fields(&SIDE)?) };
     let get =
         |key: &str| fields.as_ref().map_or((key == "region").then_some(field), |fields| fields.get(key));
@@ -126,9 +147,25 @@ fn side(
         region => Some(region),
     });
     let never = optional(get("failover").map(|field| read_keyword(field, &[("never", ())])));
-    let (agent, address) = match get("agent") {
-        Some(field) => (parse_word(field, "the name of an agent", "._-"), None),
-        None => hosts
+    let own = optional(get("with").map(|with| values(with, driver)));
+    let shared = Values::from_iter(shared.clone().into_iter().chain(own?.unwrap_or_default()));
+    let read = |place: Place<'_>| Some((server_values(&place, &shared, driver, has_data)?, place.agent));
+    let place = |agent: String, address| {
+        Some(vec![read(Place { field, agent, address, host: get("host"), with: None })?])
+    };
+    let servers = match (get("agents"), get("agent")) {
+        (Some(agents), _) if !driver.is_some_and(Driver::has_members) => agents.refuse(
+            "only `uses: patroni` has several servers in a side",
+            "write `agent`, and give each server a side",
+        ),
+        (Some(_), agent) if let Some(other) = agent.or(get("host")) => {
+            other.refuse(format!("{} is not allowed beside `agents`", other.name()), "write it in a member")
+        }
+        (Some(agents), _) => members::read(agents, hosts, read),
+        (_, Some(field)) => {
+            parse_word(field, "the name of an agent", "._-").and_then(|agent| place(agent, None))
+        }
+        _ => hosts
             .of_sides
             .get(region.as_ref()?)
             .cloned()
@@ -142,10 +179,22 @@ fn side(
                 },
                 Some,
             )
-            .map(|(agent, address)| (Some(agent), Some(address)))?,
+            .and_then(|(agent, address)| place(agent, Some(address))),
     };
-    let host = optional(get("host").map(|field| parse_word(field, "a host name or an address", "._-:")));
-    let own = optional(get("with").map(|with| values(with, driver)));
+    let (region, may_take_over) = (region?, never?.is_none());
+    let server = |(values, agent)| ManagedSide { region: region.clone(), agent, values, may_take_over };
+    Some(servers?.into_iter().map(server).collect())
+}
+
+fn server_values(
+    place: &Place<'_>,
+    shared: &Values,
+    driver: Option<&Driver>,
+    has_data: bool,
+) -> Option<Values> {
+    let field = place.field;
+    let host = optional(place.host.map(|field| parse_word(field, "a host name or an address", "._-:")));
+    let own = optional(place.with.map(|with| values(with, driver)));
     let mut values = shared.clone();
     values.extend(own?.unwrap_or_default());
     if driver.is_some() && values.get(CLIENT_LOGIN[0].0).is_some_and(String::is_empty) {
@@ -159,8 +208,8 @@ fn side(
             values.insert(name.to_owned(), values.get(fallback).cloned().unwrap_or_default());
         }
     }
-    values.extend(address.map(|address| ("host".to_owned(), address)));
-    if let Some((field, host)) = get("host").zip(host?) {
+    values.extend(place.address.clone().map(|address| ("host".to_owned(), address)));
+    if let Some((field, host)) = place.host.zip(host?) {
         if host.matches(':').count() == 1 {
             return field
                 .refuse("`host` has a port", "write the port under `with`, such as `with: {port: 5432}`");
@@ -183,7 +232,7 @@ fn side(
             "add `with: {port: …}` to the service",
         );
     }
-    Some(ManagedSide { region: region?, agent: agent?, values, may_take_over: never?.is_none() })
+    Some(values)
 }
 
 /// A text of letters, digits and these signs. It cannot be taken for a flag.
