@@ -62,6 +62,9 @@ pub struct Server {
     pub advice: Vec<String>,
     /// The file with its rules for logins, and the command that makes it read them again.
     pub login_rules: Option<(PathBuf, String)>,
+    /// If Patroni runs it: whether that is a standby cluster, and the port of its API.
+    #[serde(default)]
+    pub patroni: Option<(bool, u16)>,
 }
 
 /// Why an agent cannot use a server.

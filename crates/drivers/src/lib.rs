@@ -18,7 +18,7 @@
 //! | How does an agent send the canary of a driver? | `canary` |
 //! | Which servers does `baton discover` find? | `discovery` |
 //! | How do clients find the primary? | `pgbouncer`, `sentinel` |
-//! | What does each driver do? | `postgres`, `redis`, `mysql`, `haproxy`, `systemd`, `kubernetes` |
+//! | What does each driver do? | `postgres`, `postgres/patroni`, `redis`, `mysql`, `haproxy`, `systemd`, `kubernetes` |
 
 mod call;
 pub mod canary;
@@ -58,6 +58,7 @@ pub fn run(driver: &str, verb: &str) -> ExitCode {
         "host" if verb == "discover" => call::perform(|values| discovery::perform(&values)),
         "pgbouncer" => call::perform(|values| Ok(pgbouncer::perform(verb, &values))),
         "postgres" => call::perform(|values| postgres::perform(verb, values)),
+        "patroni" => call::perform(|values| postgres::patroni::perform(verb, values)),
         "systemd" => call::perform(|values| systemd::perform(verb, &values)),
         "kubernetes" => call::perform(|values| kubernetes::perform(verb, &values)),
         _ if verb == "canary" => call::perform(|values| canary::perform(driver, values)),
@@ -70,6 +71,7 @@ pub fn run(driver: &str, verb: &str) -> ExitCode {
 fn watch(driver: &str, verb: &str, values: call::Values) -> anyhow::Result<call::Outputs> {
     match driver {
         "postgres" => postgres::perform(verb, values),
+        "patroni" => postgres::patroni::perform(verb, values),
         _ if verb == "canary" => canary::perform(driver, values),
         "redis" => redis::perform(verb, values),
         "mysql" => mysql::perform(verb, values),

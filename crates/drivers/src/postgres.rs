@@ -12,6 +12,7 @@
 //! | Would a copy serve the clients of its primary? | `compare`, `access` |
 //! | How does a side become a copy? | `follow`, and its folder; `login` chooses how it replicates |
 //! | What has Baton replaced? What ends after a killed verb? | `replaced`, `leftovers` |
+//! | What differs under Patroni? | `patroni` |
 //! | What do the other verbs do? | the files with their names |
 
 mod access;
@@ -30,6 +31,7 @@ mod launcher;
 mod layout;
 mod leftovers;
 mod login;
+pub(crate) mod patroni;
 mod prepare;
 mod promote;
 #[cfg(test)]

@@ -10,6 +10,8 @@ use baton_plan::shell::quoted;
 
 use super::layout::Layout;
 
+const PATRONI_PORT: u16 = 8008;
+
 /// The servers with one history, the primary first.
 pub(crate) struct Database<'a>(Vec<(&'a Host, &'a Server)>);
 
@@ -38,13 +40,41 @@ impl fmt::Display for Database<'_> {
                 if server.is_primary { "primary" } else { "replica" }
             )
         });
-        write!(f, "{} on {}", self.driver(), Vec::from_iter(servers).join(", "))
+        write!(f, "{} on {}", self.uses(), Vec::from_iter(servers).join(", "))
     }
 }
 
 impl Database<'_> {
     fn driver(&self) -> &str {
         &self.0[0].1.driver
+    }
+
+    /// Whether Patroni runs all of its servers, and some of them as a standby cluster.
+    fn has_clusters(&self) -> bool {
+        self.0.iter().all(|(_, server)| server.patroni.is_some())
+            && self.0.iter().any(|(_, server)| matches!(server.patroni, Some((true, _))))
+    }
+
+    fn uses(&self) -> &str {
+        if self.has_clusters() { "patroni" } else { self.driver() }
+    }
+
+    /// The regions of its servers, the primary's first.
+    fn regions(&self) -> Vec<&String> {
+        let mut seen = BTreeSet::new();
+        self.0.iter().map(|(host, _)| &host.region).filter(|region| seen.insert(*region)).collect()
+    }
+
+    /// The values of a server that the driver would not find by itself.
+    fn values(&self, server: &Server) -> BTreeMap<String, String> {
+        let port =
+            server.patroni.map(|(_, port)| port).filter(|port| self.has_clusters() && *port != PATRONI_PORT);
+        server
+            .values
+            .clone()
+            .into_iter()
+            .chain(port.map(|port| ("api-port".to_owned(), port.to_string())))
+            .collect()
     }
 
     pub(crate) fn has_port(&self, port: u16) -> bool {
@@ -61,7 +91,16 @@ impl Database<'_> {
             0 => "has its primary on none of the hosts, or has not copied it yet",
             2.. => "has several primaries",
             _ if self.0.len() == 1 => "has no replica",
-            _ if BTreeSet::from_iter(self.0.iter().map(|(host, _)| &host.region)).len() < self.0.len() => {
+            _ if self.has_clusters() => {
+                let places = self
+                    .0
+                    .iter()
+                    .map(|(host, server)| (&host.region, server.patroni.map(|(is_standby, _)| is_standby)));
+                let is_pair = BTreeSet::from_iter(places).len() == 2 && self.regions().len() == 2;
+                return (!is_pair)
+                    .then(|| "does not have two Patroni clusters, each in a region of its own".to_owned());
+            }
+            _ if self.regions().len() < self.0.len() => {
                 "has two servers in one region; each side needs a region of its own"
             }
             _ => return None,
@@ -90,7 +129,7 @@ impl Survey<'_> {
     pub(crate) fn files(&self, databases: &[Database<'_>], name: Option<&str>) -> String {
         let mut taken = BTreeSet::from_iter(self.hosts.iter().flat_map(|host| host.services.keys().cloned()));
         let files = databases.iter().map(|database| {
-            let base = name.unwrap_or(database.driver());
+            let base = name.unwrap_or(database.uses());
             let mut names =
                 [base.to_owned()].into_iter().chain((2..).map(|number| format!("{base}-{number}")));
             self.file(database, &names.find(|name| taken.insert(name.clone())).unwrap_or_default())
@@ -99,11 +138,12 @@ impl Survey<'_> {
     }
 
     fn file(&self, database: &Database<'_>, name: &str) -> String {
-        let mut shared = database.0[0].1.values.clone();
+        let mut shared = database.values(database.0[0].1);
         shared.retain(|name, value| {
-            database.0.iter().all(|(_, server)| server.values.get(name) == Some(value))
+            database.0.iter().all(|(_, server)| database.values(server).get(name) == Some(value))
         });
-        shared.extend(database.0[0].1.is_synchronous.then(|| ("synchronous".to_owned(), true.to_string())));
+        let is_synchronous = database.0[0].1.is_synchronous && !database.has_clusters();
+        shared.extend(is_synchronous.then(|| ("synchronous".to_owned(), true.to_string())));
         shared.extend(self.question.user.clone().map(|user| ("user".to_owned(), user)));
         if self.needs_password(database) {
             let file = self.question.secrets.join(self.question.secret_of(database.driver()));
@@ -131,13 +171,26 @@ impl Survey<'_> {
                 format!("    - {{region: {region}, {}}}\n", keys.join(", "))
             }
         });
+        let clusters = database.regions().into_iter().map(|region| {
+            let own = database.0.iter().filter(|(host, _)| host.region == *region);
+            let members = Vec::from_iter(own.map(|(host, server)| {
+                let address = host.address.is_none().then(|| format!("host: {}", scalar("<its address>")));
+                let own =
+                    with(database.values(server).iter().filter(|(name, _)| !shared.contains_key(*name)));
+                match Vec::from_iter(address.into_iter().chain(own)).join(", ") {
+                    keys if keys.is_empty() => scalar(&host.name),
+                    keys => format!("{{agent: {}, {keys}}}", scalar(&host.name)),
+                }
+            }));
+            format!("    - {{region: {}, agents: [{}]}}\n", scalar(region), members.join(", "))
+        });
         let values = with(shared.iter()).map(|line| format!("  {line}\n")).unwrap_or_default();
         format!(
             "apiVersion: baton/v1\nkind: Service\nmetadata: {{name: {}}}\nspec:\n  uses: {}\n  failover: {}\n{values}  sides:\n{}",
             scalar(name),
-            scalar(database.driver()),
+            scalar(database.uses()),
             self.failover,
-            String::from_iter(sides)
+            if database.has_clusters() { String::from_iter(clusters) } else { String::from_iter(sides) }
         )
     }
 
@@ -196,7 +249,7 @@ impl Survey<'_> {
                 server
                     .advice
                     .iter()
-                    .filter(|_| !self.is_watching())
+                    .filter(|_| !self.is_watching() && !database.has_clusters())
                     .map(|text| format!("{driver} on {name}: {text}")),
             );
             for (client, refusal) in self.refusals(host, server) {
@@ -216,7 +269,9 @@ impl Survey<'_> {
             {
                 all.push(format!("If the database user has no password yet, as after Debian's installation, set one on {name}:\n  cd / && runuser -u postgres -- psql -p {} -c '\\password'", server.port));
             }
-            if let Some((file, reload)) = server.login_rules.as_ref().filter(|_| !lines.is_empty()) {
+            if database.has_clusters() && !lines.is_empty() {
+                all.push(format!("On {name}, let the agents log in. Add these lines where Patroni keeps its `pg_hba`, and reload it:\n  {}", lines.join("\n  ")));
+            } else if let Some((file, reload)) = server.login_rules.as_ref().filter(|_| !lines.is_empty()) {
                 let file = file.to_string_lossy();
                 all.push(format!(
                     "On {name}, let the agents log in:\n  printf '%s\\n' '' {} >> {} && {reload}",

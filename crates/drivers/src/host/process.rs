@@ -106,6 +106,11 @@ impl Process {
         self.read("cmdline").replace('\0', " ").trim().to_owned()
     }
 
+    /// Only root and its own user can see its environment.
+    pub(crate) fn has_variable(self, name: &str) -> bool {
+        as_agent(|| self.read("environ")).split('\0').any(|pair| pair.split('=').next() == Some(name))
+    }
+
     pub(crate) fn arguments(self) -> Vec<String> {
         self.read("cmdline").split_terminator('\0').map(str::to_owned).collect()
     }

@@ -57,6 +57,7 @@ pub(crate) fn describe(
     };
     let awaited = Launcher::without_systemd(&side)?.setting(super::synchronous::STANDBY_NAMES)?;
     server.is_synchronous = server.is_primary && !awaited.is_empty();
+    super::patroni::describe(&side, &mut server);
     server.set("port", port, port == side.values.get("port"));
     server.set("owner", &owner, owner == side.values.get("owner"));
     // initdb names the superuser after the account that runs it.

@@ -96,6 +96,7 @@ fn rejoin(launcher: &Launcher<'_>, primary: &Primary) -> Result<RejoinMethod> {
             is_damaged: ends.any(|end| damage_marker(side, end).exists()),
             has_run: !side.file("backup_label").exists(),
             can_catch_up: has_archive || has_log(own)?,
+            can_leave_timeline: side.is_member(),
         };
         anyhow::Ok(Rejoin::decide(own, facts))
     };

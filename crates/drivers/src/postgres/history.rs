@@ -5,6 +5,8 @@ use anyhow::{Context, Result};
 use super::side::Side;
 use crate::host::files;
 
+const MAX_ANCESTORS: usize = 16;
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct History {
     pub(super) timeline: u32,
@@ -66,6 +68,23 @@ impl History {
         format!("{system}/{}-{}", self.timeline, format_lsn(self.beginning()).replace('/', "-"))
     }
 
+    /// Its earlier lineages, oldest first, each with its end: `LINEAGE@POSITION,…`.
+    pub(super) fn ancestors(&self, system: u64) -> String {
+        let ancestors = self.ends.iter().enumerate().map(|(count, (timeline, end))| {
+            format!(
+                "{}@{end}",
+                History { timeline: *timeline, ends: self.ends[..count].to_vec() }.lineage(system)
+            )
+        });
+        Vec::from_iter(ancestors.skip(self.ends.len().saturating_sub(MAX_ANCESTORS))).join(",")
+    }
+
+    /// The system identifier and the timeline in a lineage.
+    pub(super) fn split_lineage(lineage: &str) -> Option<(u64, u32)> {
+        let (system, rest) = lineage.split_once('/')?;
+        Some((system.parse().ok()?, rest.split('-').next()?.parse().ok()?))
+    }
+
     fn spans(&self) -> impl Iterator<Item = (u32, u64)> {
         self.ends.iter().copied().chain([(self.timeline, u64::MAX)])
     }
@@ -105,6 +124,7 @@ mod tests {
             "1\t0/3000148\tno recovery target specified\n\n2\t1A/A0\tbefore 2027-01-01 09:41:00+00\n\n";
         assert_eq!(History::parse(10, text).unwrap().lineage(7), "7/10-1A-A0");
         assert_eq!(History::parse(1, "").unwrap().lineage(7), "7/1-0-0");
+        assert_eq!(History::parse(4, "1 0/10\n2 0/20").unwrap().ancestors(7), "7/1-0-0@16,7/2-0-10@32");
         assert!(History::parse(2, "1\t0/30\0\0").is_err());
     }
 

@@ -44,7 +44,7 @@ impl<'a> Launcher<'a> {
     pub(super) fn find(side: &'a Side) -> Result<Launcher<'a>> {
         let mut launcher = Launcher::without_systemd(side)?;
         let of_debian = launcher.unit.take();
-        if unit::has_systemd() {
+        if unit::has_systemd() && !side.is_member() {
             let units = unit::describe_all(&["postgres*.service"])?;
             launcher.unit = find_unit(&units, &launcher.directory)
                 .or_else(|| find_unit(&units, &side.data))

@@ -18,7 +18,7 @@ pub(super) fn prepare(side: &Side) -> Result<()> {
 }
 
 /// Makes the stop of the primary short.
-fn catch_up(side: &Side) -> Result<()> {
+pub(super) fn catch_up(side: &Side) -> Result<()> {
     if is_disk_full(side)? {
         refuse!(
             "the disk of {side} is full, so a checkpoint could crash the server; make room, or move with --mode ungraceful"

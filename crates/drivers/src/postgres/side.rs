@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::Result;
-use baton_plan::managed::SERVER_NUMBERS;
+use baton_plan::managed::{MEMBERS, SERVER_NUMBERS};
 
 use super::config::Config;
 use super::slots::copy_name;
@@ -71,6 +71,11 @@ impl Side {
         require_plain(&side.data)?;
         require_plain(&side.bin)?;
         Ok(side)
+    }
+
+    /// Whether it is one server of a cluster. Patroni then owns its unit, its replication settings and its slots.
+    pub(super) fn is_member(&self) -> bool {
+        !self.values.get(MEMBERS).is_empty()
     }
 
     /// Among three or more sides, each copy connects under the name of its region, and with a slot of that name.

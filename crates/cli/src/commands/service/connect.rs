@@ -39,12 +39,12 @@ struct Server<'a> {
 
 pub(super) async fn run(ConnectArgs { name, program, connection }: ConnectArgs) -> Result<Exit, Failure> {
     let Service { name, sides, source, .. } = connection.client()?.get_service(&name, false).await?.service;
-    let servers = sides.iter().map(|side| {
-        Some(Server {
-            region: &side.region,
-            host: side.host.as_ref()?,
-            port: side.port?,
-            is_primary: side.primary,
+    let servers = sides.iter().flat_map(|side| {
+        let members = side.members.iter().map(|member| Some(&member.host));
+        let hosts = members.chain(side.members.is_empty().then_some(side.host.as_ref()));
+        hosts.map(|host| {
+            let is_primary = side.primary && host == side.host.as_ref();
+            Some(Server { region: &side.region, host: host?, port: side.port?, is_primary })
         })
     });
     let servers = servers
@@ -56,7 +56,7 @@ pub(super) async fn run(ConnectArgs { name, program, connection }: ConnectArgs) 
     })?;
     let file = baton_plan::parse_yaml(&source).unwrap_or_default();
     let fitting: &[Program] = match file["spec"]["uses"].as_str() {
-        Some("postgres") => &[Program::Libpq, Program::Pgbouncer, Program::Haproxy],
+        Some("postgres" | "patroni") => &[Program::Libpq, Program::Pgbouncer, Program::Haproxy],
         Some("redis") => &[Program::Sentinel, Program::Haproxy],
         Some(_) => &[Program::Haproxy],
         None => &[Program::Haproxy, Program::Libpq, Program::Pgbouncer],
@@ -81,7 +81,7 @@ pub(super) async fn run(ConnectArgs { name, program, connection }: ConnectArgs) 
                 servers.iter().find(|server| server.is_primary).unwrap_or(&servers[0]),
             )
         }
-        Program::Haproxy => haproxy(&name, &servers),
+        Program::Haproxy => haproxy(&name, &servers, &file["spec"]),
         Program::Sentinel => format!(
             "# Add these flags to three agents. Clients name their hosts as sentinels, and {name} as the master.\n\
              # Give the clients a timeout of 1 s for the sentinels, and one of 2 s for the servers.\n\
@@ -99,9 +99,25 @@ fn pgbouncer(name: &str, included: &str, Server { host, port, .. }: &Server<'_>)
     )
 }
 
+/// Baton names the side, and Patroni the member, so a local failover needs no coordinator.
+fn member_check(spec: &serde_json::Value, path: &str) -> String {
+    if spec["uses"] != "patroni" {
+        return String::new();
+    }
+    let port = spec["with"]["api-port"].as_u64().unwrap_or(8008);
+    let tls = match spec["with"]["api-tls"].as_str().unwrap_or_default() {
+        "" => String::new(),
+        "host" => " check-ssl ca-file @system-ca".to_owned(),
+        file => format!(" check-ssl ca-file {}", baton_plan::shell::quoted(file)),
+    };
+    format!(
+        "  option httpchk GET {path}\n  timeout check 3s\n  default-server check port {port} inter 1s downinter 200ms rise 1 fall 2{tls}\n"
+    )
+}
+
 /// The names have the addresses, because HAProxy would restore the old address of a name from its saved state.
-fn haproxy(name: &str, servers: &[Server<'_>]) -> String {
-    let (mut writers, mut readers) = (String::new(), String::new());
+fn haproxy(name: &str, servers: &[Server<'_>], spec: &serde_json::Value) -> String {
+    let (mut writers, mut readers) = (member_check(spec, "/primary"), member_check(spec, "/health"));
     for Server { region, host, port, .. } in servers {
         let server = format!("{region}_{host}_{port} {host}:{port} agent-send \"{name}/{region}");
         writers += &format!("  server {server}\\n\"\n");

@@ -35,6 +35,8 @@ pub(super) struct Facts<'a> {
     pub(super) has_run: bool,
     /// The primary or an archive may have the log after the server's end.
     pub(super) can_catch_up: bool,
+    /// Nobody else starts the server, so it may take the next timeline before a rewind.
+    pub(super) can_leave_timeline: bool,
 }
 
 /// What must be shown before the server's own commits are discarded.
@@ -61,7 +63,8 @@ pub(super) struct Rejoin {
 
 impl Rejoin {
     pub(super) fn decide(Stored { control, log, end }: &Stored, facts: Facts<'_>) -> Rejoin {
-        let Facts { primary, flushed, discards_all, is_damaged, has_run, can_catch_up } = facts;
+        let Facts { primary, flushed, discards_all, is_damaged, has_run, can_catch_up, can_leave_timeline } =
+            facts;
         let fork = log.history.fork(primary);
         let was_primary = !matches!(control.state, State::Recovering | State::ShutDownStandby);
         let is_contained =
@@ -71,8 +74,8 @@ impl Rejoin {
         // A primary whose log ends before the fork has lost data, and its later writes lie before the fork too.
         let has_gone_back = was_primary && *end < fork;
         // pg_rewind takes two servers with the same number for one timeline, and finds nothing to do.
-        let can_rewind =
-            control.can_rewind && end.is_some() && !has_gone_back && log.history.timeline != primary.timeline;
+        let has_own_number = log.history.timeline != primary.timeline || can_leave_timeline && fork.is_some();
+        let can_rewind = control.can_rewind && end.is_some() && !has_gone_back && has_own_number;
         let method = match has_nothing_new {
             _ if is_damaged || !has_run => RejoinMethod::Copy,
             true if can_catch_up => RejoinMethod::Follow,
@@ -119,6 +122,7 @@ mod tests {
             is_damaged: false,
             has_run: true,
             can_catch_up: true,
+            can_leave_timeline: false,
         }
     }
 

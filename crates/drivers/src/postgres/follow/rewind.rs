@@ -12,9 +12,13 @@ use crate::postgres::control::State;
 use crate::postgres::history::parse_lsn;
 use crate::postgres::launcher::Launcher;
 use crate::postgres::session::Session;
-use crate::postgres::side::Side;
+use crate::postgres::side::{STANDBY_SIGNAL, Side};
 use crate::postgres::stored::Stored;
 use crate::progress::Progress;
+
+/// With these, a server gets no log, and keeps its own.
+const ISOLATED: [&str; 4] =
+    ["--primary_conninfo=", "--restore_command=", "--wal_keep_size=1000TB", "--hot_standby=on"];
 
 fn succeeds(result: Result<()>) -> bool {
     result.inspect_err(|error| println!("cannot rewind: {error:#}")).is_ok()
@@ -23,6 +27,9 @@ fn succeeds(result: Result<()>) -> bool {
 /// Prepares both servers. The dry run finds files that cannot be read, while the directory is still whole.
 pub(super) fn is_possible(launcher: &Launcher<'_>, primary: &Primary, own: &Stored, fork: u64) -> bool {
     succeeds(recover(launcher, own).and_then(|()| {
+        if own.log.history.timeline == primary.history.timeline {
+            leave_timeline(launcher)?;
+        }
         // Until its next checkpoint, a promoted server names its old timeline, and pg_rewind would find nothing to do.
         if primary.session.get::<u32>("SELECT timeline_id FROM pg_control_checkpoint()")?
             != primary.history.timeline
@@ -42,15 +49,22 @@ fn recover(launcher: &Launcher<'_>, own: &Stored) -> Result<()> {
         return Ok(());
     }
     let timeline = format!("--recovery_target_timeline={}", own.log.history.timeline);
-    let started = launcher.start_with(&[
-        "--primary_conninfo=",
-        "--restore_command=",
-        "--wal_keep_size=1000TB",
-        "--hot_standby=on",
-        &timeline,
-    ]);
+    let started = launcher.start_with(&[&ISOLATED[..], &[&timeline]].concat());
     launcher.shut_down(Duration::MAX)?;
     started
+}
+
+/// Promotes a server without clients and without its archive. pg_rewind then sees that its history differs.
+fn leave_timeline(launcher: &Launcher<'_>) -> Result<()> {
+    let side = launcher.side;
+    // Patroni would take it for a leader, if it found its socket.
+    let options =
+        ["--listen_addresses=", "--port=1", "--archive_mode=off", "--recovery_target_timeline=current"];
+    launcher.start_with(&[&ISOLATED[..], &options].concat())?;
+    let promoted = program::read(side.program("pg_ctl").args(["promote", "-w", "-D"]).arg(&side.data));
+    files::touch(&side.file(STANDBY_SIGNAL))?;
+    launcher.shut_down(Duration::MAX)?;
+    promoted.map(drop)
 }
 
 /// Turns the old content into the new one. False if that has not worked.

@@ -75,7 +75,10 @@ impl<'a> Standby<'a> {
         let own = Conninfo::parse(&launcher.setting(CONNINFO)?).unwrap_or_default();
         let of_primary = Conninfo::parse(primary.settings.get(CONNINFO)).unwrap_or_default();
         let awaited = Awaited::parse(primary.settings.intended(STANDBY_NAMES));
-        let (name, slot) = if side.names_copies() || awaited.regions().is_some() {
+        let (name, slot) = if side.is_member() {
+            // No commit waits for this name, and Patroni would drop a slot.
+            (format!("{}rejoin", slots::PREFIX), String::new())
+        } else if side.names_copies() || awaited.regions().is_some() {
             (side.standby_name(region), copy_name(region))
         } else if side.names_standbys() {
             (side.standby_name(region), choose_slot(launcher, primary)?)
@@ -98,7 +101,7 @@ impl<'a> Standby<'a> {
             login = login.with("dbname", "postgres");
         }
         changes.push((CONNINFO, login.with_timeouts().to_string()));
-        changes.extend((!slot.is_empty()).then(|| (OWN_SLOT, slot.clone())));
+        changes.extend((!slot.is_empty() || side.is_member()).then(|| (OWN_SLOT, slot.clone())));
         if let Some(flags) = pgbackrest_flags(side)
             && launcher.setting("restore_command")?.is_empty()
         {
@@ -119,8 +122,9 @@ impl<'a> Standby<'a> {
         for (name, _) in changes.iter().filter(|(name, _)| ![CONNINFO, OWN_SLOT].contains(name)) {
             Replaced::note(side, name, &launcher.setting(name)?)?;
         }
-        let former_slot =
-            Some(own_slot).filter(|former| is_receiving && ![slot.as_str(), ""].contains(&former.as_str()));
+        let former_slot = Some(own_slot).filter(|former| {
+            is_receiving && !side.is_member() && ![slot.as_str(), ""].contains(&former.as_str())
+        });
         AutoConf::edit(side, |file| changes.iter().for_each(|(name, value)| file.set(name, value)))?;
         let delay = Duration::from_millis(launcher.setting("recovery_min_apply_delay")?.parse()?);
         let standby = Standby {
@@ -197,6 +201,10 @@ impl<'a> Standby<'a> {
             if side.server()?.is_none() {
                 return Err(self.launcher.failure("the server has stopped"));
             }
+            ensure!(
+                !side.is_member() || AutoConf::read(side)?.has(|name, _| name == CONNINFO),
+                "Patroni has replaced the settings of {side}"
+            );
             let is_receiving = side.is_receiving();
             let mut own = self.primary.session.rows::<Stream>(&sql)?;
             own.retain(|stream| stream.is_new || is_receiving);
