@@ -70,9 +70,9 @@ def start_etcd(world: World, region: str, members: Iterable[str]) -> None:
     world.spawn("etcd", region, "etcd", "--name", region, "--initial-cluster", peers, *(f"--{flag}-urls=http://{ADDRESS[region]}:{port}" for flag, port in ports.items()))
 
 
-def start_patroni(world: World, server: Postgres, etcd: Iterable[str], shared: Json, local: Json) -> None:
+def patroni_config(server: Postgres, etcd: Iterable[str], shared: Json, local: Json) -> Json:
     """`shared` is the configuration in etcd, and `local` adds to the section `postgresql` of this member."""
-    config = {
+    return {
         "scope": "shop",
         "name": f"pg-{server.region}",
         "watchdog": {"mode": "off"},
@@ -91,6 +91,10 @@ def start_patroni(world: World, server: Postgres, etcd: Iterable[str], shared: J
             **local,
         },
     }
+
+
+def start_patroni(world: World, server: Postgres, etcd: Iterable[str], shared: Json, local: Json) -> None:
+    config = patroni_config(server, etcd, shared, local)
     world.spawn("patroni", server.region, *AS_POSTGRES, "patroni", write_file(f"patroni-{server.region}.yaml", json.dumps(config)))
 
 

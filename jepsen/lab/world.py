@@ -17,6 +17,7 @@ ADDRESS = {"east": "10.0.1.5", "west": "10.0.2.5", "north": "10.0.3.5", "outside
 CONNECTED = list(ADDRESS)
 # A world has these only after `World.add`.
 ADDRESS |= {"east-a": "10.0.5.5", "east-b": "10.0.6.5", "south": "10.0.7.5", "central": "10.0.8.5"}
+ADDRESS |= {"west-a": "10.0.9.5", "west-b": "10.0.10.5", "east-c": "10.0.11.5", "west-c": "10.0.12.5"}
 ROOT = Path("/run/world")
 # First on the path of all processes.
 PROGRAMS = ROOT / "bin"
