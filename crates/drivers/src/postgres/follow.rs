@@ -97,6 +97,7 @@ fn rejoin(launcher: &Launcher<'_>, primary: &Primary) -> Result<RejoinMethod> {
             has_run: !side.file("backup_label").exists(),
             can_catch_up: has_archive || has_log(own)?,
             can_leave_timeline: side.is_member(),
+            twin: primary.find_twin(own)?,
         };
         anyhow::Ok(Rejoin::decide(own, facts))
     };

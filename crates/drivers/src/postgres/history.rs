@@ -1,5 +1,7 @@
 //! The timelines that a server has had.
 
+use std::ops::Range;
+
 use anyhow::{Context, Result};
 
 use super::side::Side;
@@ -61,6 +63,11 @@ impl History {
     /// Where its newest timeline begins.
     pub(super) fn beginning(&self) -> u64 {
         self.ends.last().map_or(0, |(_, end)| *end)
+    }
+
+    /// The positions of each timeline but the first, oldest first.
+    pub(super) fn promotions(&self) -> impl Iterator<Item = Range<u64>> {
+        self.spans().zip(self.spans().skip(1)).map(|((_, start), (_, end))| start..end)
     }
 
     /// Two promotions can choose the same timeline, so a lineage includes its beginning.

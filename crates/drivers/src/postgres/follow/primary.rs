@@ -1,5 +1,7 @@
 //! The primary that a side shall follow. It holds its log for as long as the verb runs.
 
+use std::ops::Range;
+
 use anyhow::{Context, Result, ensure};
 
 use crate::fields::Fields;
@@ -10,9 +12,12 @@ use crate::postgres::session::Session;
 use crate::postgres::side::Side;
 use crate::postgres::slots::PREFIX;
 use crate::postgres::status::Answer;
-use crate::postgres::wal::segment_start;
+use crate::postgres::stored::Stored;
+use crate::postgres::wal::{Log, segment_start};
 
 const STAY_CONNECTED: &str = "SELECT set_config(name, '0', false) FROM pg_settings WHERE name IN ('idle_session_timeout', 'transaction_timeout')";
+/// Enough for the header of a page, and that of a record with its checksum.
+const RECORD_START_BYTES: u64 = 64;
 const OWN_SLOT: &str = "pg_replication_slots WHERE active_pid = pg_backend_pid()";
 
 pub(super) struct Primary {
@@ -75,6 +80,32 @@ impl Primary {
     pub(super) fn has_log(&self, position: u64) -> Result<bool> {
         let oldest: String = self.session.get(r#"SELECT name FROM pg_ls_waldir() WHERE name ~ '^[0-9A-F]{24}$' ORDER BY substr(name, 9) COLLATE "C" LIMIT 1"#)?;
         Ok(segment_start(&oldest, self.segment_bytes).is_some_and(|start| start <= position))
+    }
+
+    /// The position at which both servers were promoted to the same timeline. Their histories agree then, and only their logs differ.
+    pub(super) fn find_twin(&self, Stored { log, end, .. }: &Stored) -> Result<Option<u64>> {
+        let shared = log.history.fork(&self.history).unwrap_or(u64::MAX).min(end.unwrap_or(0));
+        let shared = shared.min(self.session.flushed()?);
+        let theirs = Log { directory: "pg_wal".into(), history: self.history.clone(), ..*log };
+        for Range { start, end } in log.history.promotions() {
+            let first = log.parts(start..end.min(shared).min(start + RECORD_START_BYTES)).next();
+            let Some(own) = first.filter(|part| !part.is_empty()).and_then(|part| log.bytes(part).ok())
+            else {
+                continue;
+            };
+            let (path, offset) = (theirs.path(start), start % log.segment_bytes);
+            let bytes: Option<String> = self.session.get(&format!(
+                "encode(pg_read_binary_file('{}', {offset}, {}, true), 'hex')",
+                path.display(),
+                own.len()
+            ))?;
+            if bytes
+                .is_some_and(|bytes| bytes != String::from_iter(own.iter().map(|byte| format!("{byte:02x}"))))
+            {
+                return Ok(Some(start));
+            }
+        }
+        Ok(None)
     }
 
     /// The side has the log before this position.

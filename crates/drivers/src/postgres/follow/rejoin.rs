@@ -37,6 +37,8 @@ pub(super) struct Facts<'a> {
     pub(super) can_catch_up: bool,
     /// Nobody else starts the server, so it may take the next timeline before a rewind.
     pub(super) can_leave_timeline: bool,
+    /// The position after which the logs differ, although the histories agree.
+    pub(super) twin: Option<u64>,
 }
 
 /// What must be shown before the server's own commits are discarded.
@@ -63,9 +65,8 @@ pub(super) struct Rejoin {
 
 impl Rejoin {
     pub(super) fn decide(Stored { control, log, end }: &Stored, facts: Facts<'_>) -> Rejoin {
-        let Facts { primary, flushed, discards_all, is_damaged, has_run, can_catch_up, can_leave_timeline } =
-            facts;
-        let fork = log.history.fork(primary);
+        let Facts { primary, flushed, discards_all, is_damaged, has_run, can_catch_up, .. } = facts;
+        let fork = facts.twin.or(log.history.fork(primary));
         let was_primary = !matches!(control.state, State::Recovering | State::ShutDownStandby);
         let is_contained =
             primary.continues(&log.history) && end.is_some_and(|end| end <= fork.unwrap_or(flushed));
@@ -73,8 +74,9 @@ impl Rejoin {
         let has_nothing_new = is_contained && if was_primary { *end == fork } else { !discards_all };
         // A primary whose log ends before the fork has lost data, and its later writes lie before the fork too.
         let has_gone_back = was_primary && *end < fork;
-        // pg_rewind takes two servers with the same number for one timeline, and finds nothing to do.
-        let has_own_number = log.history.timeline != primary.timeline || can_leave_timeline && fork.is_some();
+        // pg_rewind reads only the histories, and takes two servers with the same number for one timeline.
+        let has_own_number = facts.twin.is_none()
+            && (log.history.timeline != primary.timeline || facts.can_leave_timeline && fork.is_some());
         let can_rewind = control.can_rewind && end.is_some() && !has_gone_back && has_own_number;
         let method = match has_nothing_new {
             _ if is_damaged || !has_run => RejoinMethod::Copy,
@@ -123,6 +125,7 @@ mod tests {
             has_run: true,
             can_catch_up: true,
             can_leave_timeline: false,
+            twin: None,
         }
     }
 
@@ -199,6 +202,18 @@ mod tests {
         for (story, own, facts, expected) in [
             ("a failover", server(ShutDown, old, Some(6)), usual, (Rewind, Some(5), late)),
             ("a log that cannot be read", server(InProduction, old, None), usual, (Copy, Some(0), late)),
+            (
+                "a promotion at the same position",
+                server(ShutDown, same, Some(8)),
+                Facts { twin: Some(5), ..usual },
+                (Copy, Some(5), late),
+            ),
+            (
+                "a replica of such a server",
+                server(Recovering, same, Some(8)),
+                Facts { twin: Some(5), ..usual },
+                (Copy, Some(5), late),
+            ),
             ("a person's consent", server(ShutDown, old, Some(6)), accepted, (Rewind, Some(5), Proof::None)),
             (
                 "a replica that has run as a primary",
