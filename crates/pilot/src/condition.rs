@@ -159,8 +159,12 @@ impl<'a> Facts<'a> {
         !self.condition.is_hopeless() || self.witnesses().filter(reaches).count() >= MIN_WITNESSES
     }
 
+    /// A cluster that a lost member has stopped cannot be started, so it gets no time.
     pub(crate) fn is_overdue(&self) -> bool {
-        self.outage_ms() >= self.service.healing_ms(self.primary).unwrap_or(MINUTE_MS)
+        let (service, primary) = (&self.service, self.primary);
+        let is_stopped = || service.last_status(primary).is_some_and(|last| last.role == Role::Stopped);
+        self.outage_ms() >= service.healing_ms(primary).unwrap_or(MINUTE_MS)
+            || service.lost_actor(primary).is_some() && is_stopped()
     }
 
     /// Whether the side of the primary may still get another leader by itself.

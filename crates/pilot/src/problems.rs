@@ -110,6 +110,7 @@ fn of_servers<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
         all.append(&mut of_canary);
     }
     all.extend(of_sides(facts, facts.others(), own_commits));
+    all.extend(of_sides(facts, facts.regions(), verbs::lost_actor));
     all.extend(restart::concern_of(facts));
     all.extend(of_sides(facts, facts.regions(), verbs::failing_verb));
     if facts.condition.is_open() {

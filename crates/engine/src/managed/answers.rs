@@ -63,7 +63,8 @@ impl SideState {
         let has_shrunk = rules.keeps_whole_losses()
             && status.role == Role::Stopped
             && old.is_some_and(|old| status.position < old.position);
-        if status.role == Role::Primary {
+        // The last leader of a cluster has not answered, and may take writes.
+        if status.role == Role::Primary || status.cluster.is_some() && status.position.is_none() {
             self.idle = None;
         } else if self.idle.is_none() || !was_heard || has_shrunk || status.position > newest {
             self.idle = Some(now);
@@ -189,6 +190,7 @@ impl ManagedState {
                 self.history.rescuable = Rescuable::Most;
             }
         } else if is_unchanged
+            && self.sides[region].lost_actor.is_none()
             && promotion.succeeded_ms.is_none_or(|ms| asked.time_ms > ms + PROMOTION_DELAY_MS)
         {
             let is_disproved = has_data || promotion.falls_short;

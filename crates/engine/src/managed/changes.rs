@@ -229,6 +229,13 @@ impl ManagedState {
         self.end_attempts(|_, token| actors.get(&token).is_some_and(|agent| is_off(agent)), false, now_ms);
     }
 
+    /// Notes that the agent of a member has become unreachable, or has returned.
+    pub(crate) fn note_actor(&mut self, region: &str, agent: &str, is_live: bool, now_ms: u64) {
+        if let Some(side) = self.sides.get_mut(region).filter(|side| side.is_changed_by(agent)) {
+            (side.lost_actor, side.changed_ms) = ((!is_live).then(|| agent.to_owned()), now_ms);
+        }
+    }
+
     /// Notes that `follow` has found commits that it may not discard.
     pub(crate) fn note_own_commits(&mut self, region: &str) {
         if let Some(side) = self.sides.get_mut(region) {
@@ -304,7 +311,8 @@ impl ManagedState {
     ) {
         for (region, side) in &mut self.sides {
             for (token, verb) in side.attempts.extract_if(.., |token, _| is_over(region, *token)) {
-                side.actors.remove(&token);
+                let actor = side.actors.remove(&token);
+                side.lost_actor.take_if(|lost| verb.changes_server() && Some(&*lost) == actor.as_ref());
                 if let Some(restart) = &mut self.restart {
                     restart.note_verb_ended(region, verb, has_succeeded, now_ms);
                 }

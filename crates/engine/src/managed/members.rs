@@ -124,7 +124,8 @@ impl Status {
         if last.is_none() || is_held && answers().any(|one| one.status.lineage != status.lineage) {
             (status.position, status.lineage) = (None, None);
         }
-        status.follows &= status.role == Role::Standby && answers().all(|one| speaker.contains(one));
+        let has_one_history = answers().all(|one| speaker.contains(one));
+        status.follows &= status.role == Role::Standby && has_one_history;
         status.warning = status.warning.or_else(|| answers().find_map(|one| one.status.warning.clone()));
         status.listeners = answers().fold(0, |sum, one| sum.wrapping_add(one.status.listeners));
         let members = all.iter().zip(&parsed).map(|((agent, _), answer)| Member {
@@ -133,10 +134,10 @@ impl Status {
             follows: answer.as_ref().is_ok_and(|one| one.status.follows && speaker.contains(one)),
         });
         status.cluster = Some(Box::new(Cluster {
-            leader: speaker.agent.to_owned(),
+            leader: last.map_or(former, |one| one.agent).to_owned(),
             members: members.collect(),
             healing_ms: answers().map(|one| one.healing_ms).max().unwrap_or(0),
-            needs_start: speaker.needs_start,
+            needs_start: speaker.needs_start && has_one_history,
             ancestors: speaker.ancestors.clone(),
         }));
         Ok(status)
@@ -217,7 +218,7 @@ mod tests {
             ("a standby cluster", [replica, leads], "b standby Some(8) follows"),
             ("a member beyond the fork", [stopped, leads], "b standby Some(8)"),
             ("a planned stop", [&held(stopped), ""], "a stopped Some(9)"),
-            ("the same without its leader", ["", &held(replica)], "b stopped None"),
+            ("the same without its leader", ["", &held(replica)], "a stopped None"),
             ("half of a `follow`", ["role=stopped position=9 lineage=2", &held(stopped)], "a stopped None"),
         ] {
             assert_eq!(combine(members), expected, "{story}");

@@ -203,6 +203,9 @@ pub struct SideState {
     /// If it has members: the agent of each of its `attempts`.
     #[serde(with = "since_8")]
     pub actors: BTreeMap<u64, String>,
+    /// The member whose agent became unreachable while it changed the side. Its attempt may still act, but the other members answer again.
+    #[serde(with = "since_8")]
+    pub lost_actor: Option<String>,
 }
 
 /// The results of `examine` on one side.
@@ -352,10 +355,15 @@ impl SideState {
         self.attempts.values().any(|verb| verb.changes_server())
     }
 
+    pub(crate) fn is_changed_by(&self, agent: &str) -> bool {
+        self.actors.iter().any(|(token, own)| own == agent && self.attempts[token].changes_server())
+    }
+
     /// Whether an attempt makes its `status` meaningless. A start may take long, and `status` tells how far it is.
     pub fn is_hidden(&self) -> bool {
         // The balancers answer for a side with a share.
         self.share.percent.is_none()
+            && self.lost_actor.is_none()
             && self.attempts.values().any(|verb| verb.changes_server() && *verb != Verb::Start)
     }
 

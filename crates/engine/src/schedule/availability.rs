@@ -197,7 +197,7 @@ impl<'a> Availability<'a> {
     }
 
     /// The agents that the plan wants for a step. Otherwise the agent in its region with a process that it needs.
-    fn wanted_agents(&self, index: StepIndex, region: &str) -> Option<WantedAgents> {
+    pub(super) fn wanted_agents(&self, index: StepIndex, region: &str) -> Option<WantedAgents> {
         let Some(choice) = scope::step(self.run, self.plans, index).agents.0.as_deref() else {
             let processes =
                 scope::needed_processes(self.run, self.plans, index).map(|process| &self.run.steps[process]);

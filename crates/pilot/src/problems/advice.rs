@@ -69,6 +69,9 @@ fn render<'a>(facts: &Facts<'a>, why: Why<'a>) -> Advice<'a> {
             }
         }
         Why::CommitsBlocked | Why::Closed | Why::NothingToDo => advice(None, show(facts)),
+        Why::MayReturn if facts.is_healing() => {
+            advice(format!("Baton gives the members in {primary} time to elect a leader"), show(facts))
+        }
         Why::MayReturn if !facts.side(primary).is_current() && is_returning(facts, primary) => {
             advice(None, show(facts))
         }

@@ -33,6 +33,13 @@ pub(super) fn no_successor(facts: &Facts<'_>, region: &str) -> Option<Concern> {
         Some(Obstacle::NoFence) if facts.lacks_permit() => {
             ("its keepers have no lease yet".to_owned(), show(facts))
         }
+        Some(Obstacle::NoFence) if service.file.has_members() && !service.has_gap(facts.primary) => {
+            let why = service.describe(region, Obstacle::NoFence);
+            (
+                format!("{why}, because it lacks a member's keeper. If that host is off, record that"),
+                service.remedy(region, Obstacle::NoFence),
+            )
+        }
         None if service.is_alias(region) => {
             (format!("it is the same instance as {}; correct the file", facts.primary), show(facts))
         }

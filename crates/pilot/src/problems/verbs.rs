@@ -1,6 +1,6 @@
 //! Commands of a service that fail.
 
-use baton_engine::managed::{Commits, EndedTask, Role, StatusFailure};
+use baton_engine::managed::{Commits, EndedTask, Next, Role, StatusFailure};
 use baton_engine::services::Arrival;
 use baton_plan::duration;
 use baton_plan::managed::{Job, Verb};
@@ -40,6 +40,20 @@ pub(crate) fn status_failure(facts: &Facts<'_>, region: &str) -> Option<Concern>
         facts.side(region).failure.as_ref().filter(|_| facts.service.has_agent(region))?;
     let text = format!("`status` of {} fails in {region}: {why}", facts.service.name);
     Some(concern(facts.now_ms >= since_ms + PATIENCE_MS, text, show(facts)))
+}
+
+/// An attempt of a member may still act, so no other member may change the side.
+pub(super) fn lost_actor(facts: &Facts<'_>, region: &str) -> Option<Concern> {
+    let (service, member) = (&facts.service, facts.service.lost_actor(region)?);
+    let (name, agent) = (service.name, &member.agent);
+    let (remedy, next) = match service.keeper_of(member) {
+        Some(_) => ("Start its agent", Next::CheckAgent(region)),
+        None => ("Bring its host back, or switch that off and say so", Next::DeclareOff(name, region)),
+    };
+    let text = format!(
+        "{agent} became unreachable while it changed {name}, so Baton changes nothing in {region}. {remedy}"
+    );
+    Some(concern(facts.now_ms >= facts.side(region).changed_ms + PATIENCE_MS, text, next))
 }
 
 /// Says for how long the verb of a side has made no progress, with the server's reason.

@@ -1,6 +1,6 @@
 //! The rows for each side other than the primary: they close it, stop it, or make it a copy.
 
-use baton_engine::managed::{Order, Relation, Role, Task};
+use baton_engine::managed::{Member, Order, Relation, Role, Task};
 use baton_engine::services::Obstacle;
 use baton_lease::Ports;
 use baton_plan::managed::Job;
@@ -159,9 +159,12 @@ fn has_had_time_to_connect(facts: &Facts<'_>, region: &str) -> bool {
     let (side, primary) = (facts.side(region), facts.side(facts.primary));
     let may_connect =
         facts.service.record.has_lineage(region) && matches!(side.relation, Relation::Copy | Relation::Stale);
+    let is_recovering = |member: &Member| member.role == Ok(Role::Starting);
+    let leaderless =
+        facts.service.record.cluster(region).filter(|own| !own.members.iter().any(is_recovering));
     let patience_ms = match facts.service.role(region) {
         None => return false,
-        Some(Role::Starting) => RECOVERY_MS,
+        Some(Role::Starting) => leaderless.map_or(RECOVERY_MS, |cluster| cluster.healing_ms.min(RECOVERY_MS)),
         Some(Role::Standby) if may_connect => RECONNECT_MS + facts.service.healing_ms(region).unwrap_or(0),
         Some(_) => 0,
     };

@@ -16,6 +16,7 @@ impl State {
         let region = agent.join.region.clone();
         self.agents.change(&instance.agent, |agent| (agent.live, agent.since_ms) = (false, at.stamp.time_ms));
         self.agents.touched.insert(instance.agent.clone());
+        self.note_lost_member(at, &instance.agent, &region);
         // Take back everything that a run had with the agent before granting any of it elsewhere.
         for (run, steps) in held {
             self.transition(at, &run, |transition| {

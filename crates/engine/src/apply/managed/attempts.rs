@@ -28,6 +28,20 @@ impl State {
         }
     }
 
+    /// An agent has become unreachable. The other members of its clusters go on without it.
+    pub(crate) fn note_lost_member(&mut self, at: Moment, agent: &str, region: &str) {
+        let is_changed = |name: &&String| {
+            let side = self.records().managed(name).and_then(|service| service.record.sides.get(region));
+            side.is_some_and(|side| side.is_changed_by(agent))
+        };
+        let names = self.automations.services().map(|service| &service.about.name);
+        for name in Vec::from_iter(names.filter(is_changed).cloned()) {
+            self.services.change_managed(at, &name, None, |record| {
+                record.note_actor(region, agent, false, at.stamp.time_ms)
+            });
+        }
+    }
+
     /// An agent has returned. If its host has booted or its journal is another, its attempts are over.
     pub(crate) fn note_agent_of_sides(&mut self, at: Moment, join: &Join, is_new: bool) {
         let sides = self.automations.services().filter_map(|service| {
@@ -38,6 +52,7 @@ impl State {
         for (name, has_members) in Vec::from_iter(sides) {
             self.services.change_managed(at, &name, None, |record| {
                 record.note_change(&join.region, at.stamp.time_ms);
+                record.note_actor(&join.region, &join.instance.agent, true, at.stamp.time_ms);
                 if is_new && has_members {
                     record.end_attempts_of_members(
                         &join.region,

@@ -115,6 +115,14 @@ impl State {
         for side in new.servers().iter().filter(|_| new.has_data()) {
             let (ManagedSide { region, agent, .. }, address) = (side, side.value("host"));
             let known = old.as_ref().and_then(|old| old.file.side(region));
+            if new.has_members()
+                && let Some(own) = self.agents.by_name.get(agent).filter(|own| own.join.region != *region)
+            {
+                return Err(Rejection::Refused(format!(
+                    "`{name}` lists {agent} in {region}, but that agent is in {}; correct `agents`",
+                    own.join.region
+                )));
+            }
             if known.is_none_or(|known| known.agent != *agent || known.value("host") != address)
                 && !address.parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
                 && let Some(own) = hosts.get(agent).filter(|own| own.address != address)

@@ -7,6 +7,7 @@ use baton_lease::{Lease, Progress};
 use baton_plan::managed::{Job, Verb};
 use baton_plan::plan::StepIndex;
 
+use crate::agents::wanted::WantedAgents;
 use crate::log::Mode;
 use crate::managed::{Clearance, EntryPoint, Relation, Role, ShareChange, Standing, Task};
 use crate::run::reason::Reason;
@@ -83,6 +84,11 @@ impl Transition<'_> {
             let why = if member.region == task.side { "takes no steps" } else { "is in the other side" };
             return Some(Verdict::Skip(format!("{} {why}", member.agent).into()));
         }
+        if let Some(WantedAgents::Name(agent)) = self.available().wanted_agents(index, &task.side)
+            && service.file.members.iter().any(|member| member.agent == agent && !service.can_act(member))
+        {
+            return Some(refuse(format!("{agent} takes no steps")));
+        }
         let judge =
             Judge { service, task, is_graceful, runnable_ms: state.runnable_ms.unwrap_or(task.began_ms) };
         Some(match judge.judge(verb).err() {
@@ -151,7 +157,9 @@ impl Judge<'_> {
             (Job::Move, Verb::Stop) => {
                 self.require_idle(from)?;
                 self.require_no_objection()?;
-                self.require_successor(&[Obstacle::NoFence])?;
+                // A stop ends only the leader of a cluster.
+                let is_fence = !service.file.has_members() || service.can_end_permit(from);
+                self.require_successor(is_fence.then_some(Obstacle::NoFence).as_slice())?;
                 self.require_hold()
             }
             (_, Verb::Stop) => {
@@ -298,6 +306,11 @@ impl Judge<'_> {
     fn start(&self) -> Result<(), Verdict> {
         let (service, side) = (&self.service, &self.task.side);
         self.require_idle(side)?;
+        // A cluster would start each member as it is, also in the middle of its `follow`.
+        let is_comparable = service.record.sides[side].position().is_some();
+        require(is_comparable || !service.file.has_members() || self.task.job == Job::Follow, || {
+            refuse(format!("the members in {side} do not show one history"))
+        })?;
         let Some((lease, own)) = service.lease_of(side) else { return Ok(()) };
         let is_first = lease.keeper(own).is_some_and(|keeper| !keeper.has_permit());
         match lease.permit() {

@@ -79,12 +79,13 @@ impl<'a> ManagedService<'a> {
 
     /// Whether Baton can make sure that a side answers no client, without stopping it.
     pub fn can_fence(&self, region: &str) -> bool {
-        let can_end = self
-            .lease_of(region)
-            .is_some_and(|(lease, side)| !matches!(lease.ending(side), Progress::Blocked(_)));
         self.is_declared_lost(region)
-            || can_end
+            || self.can_end_permit(region)
                 && (!self.has_gap(region) || self.role(region).is_some_and(|role| !self.may_write(role)))
+    }
+
+    pub(crate) fn can_end_permit(&self, region: &str) -> bool {
+        self.lease_of(region).is_some_and(|(lease, side)| !matches!(lease.ending(side), Progress::Blocked(_)))
     }
 
     /// Whether a server in this role may take the writes of a client that reaches it. A `stop` may leave a standby.

@@ -61,6 +61,12 @@ impl<'a> ManagedService<'a> {
         Some(self.record.cluster(region)?.healing_ms)
     }
 
+    /// The member that has begun to change a side, and whose agent is unreachable.
+    pub fn lost_actor(&self, region: &str) -> Option<&'a ManagedSide> {
+        let agent = self.record.sides.get(region)?.lost_actor.as_ref()?;
+        self.file.servers_in(region).find(|server| server.agent == *agent)
+    }
+
     /// Whether `start` would mend a side that runs: a copy that looks for the primary elsewhere first, or a primary whose leader is fenced.
     pub fn needs_start(&self, region: &str) -> bool {
         if self.primary() == Some(region) {
