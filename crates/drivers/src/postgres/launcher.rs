@@ -56,7 +56,7 @@ impl<'a> Launcher<'a> {
     /// It starts no process, and is enough to read the settings.
     pub(super) fn without_systemd(side: &'a Side) -> Result<Launcher<'a>> {
         let recorded = files::read(&side.file(OPTIONS_FILE))?;
-        let (directory, options) = parse_options(&recorded.unwrap_or_default());
+        let (directory, options) = parse_options(recorded.as_deref().unwrap_or_default());
         let is_own =
             |file: &PathBuf| Config::read(file).is_ok_and(|config| files::is_same(&config.data, &side.data));
         let directory = directory.filter(|path| {
@@ -74,6 +74,16 @@ impl<'a> Launcher<'a> {
             if launcher.config_file().is_none() {
                 launcher.options.extend(["-c".to_owned(), format!("config_file={}", file.display())]);
             }
+        } else if recorded.is_none() && side.is_member() {
+            // A new copy has the primary's addresses and paths, until Patroni writes its own.
+            let (host, port) = (side.values.get("host"), side.values.get("port"));
+            launcher.options = vec![
+                format!("--listen_addresses={host}"),
+                format!("--port={port}"),
+                "--unix_socket_directories=".to_owned(),
+                format!("--hba_file={}", side.file("pg_hba.conf").display()),
+                format!("--ident_file={}", side.file("pg_ident.conf").display()),
+            ];
         }
         Ok(launcher)
     }

@@ -45,7 +45,7 @@ pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
     );
     all.extend(of_server(side)?);
     all.extend(of_members(side, &api, &config)?);
-    all.extend(of_standby(&config, &addresses(side, PEERS)));
+    all.extend(of_standby(&config));
     if let Some(unit) = unit(side).filter(|_| !side.values.has(IS_NEW)) {
         all.extend(boot_guard::finding(&unit)?);
     }
@@ -132,16 +132,8 @@ fn of_members(side: &Side, api: &Api<'_>, config: &Config) -> Result<Vec<Finding
     Ok(all.into_iter().flatten().collect())
 }
 
-fn of_standby(config: &Config, peers: &[Address]) -> Vec<Finding> {
-    let sources = config.text("/standby_cluster/host");
-    let is_source = |peer: &&Address| sources.split(',').any(|host| is_same_host(host.trim(), &peer.host));
+fn of_standby(config: &Config) -> Vec<Finding> {
     let all = [
-        when(
-            (1..peers.len()).contains(&peers.iter().filter(is_source).count()),
-            Risk,
-            "standby-hosts",
-            "it would not follow an election in the other cluster; list all members of that in `standby_cluster.host`",
-        ),
         when(
             config.slot().is_empty() && config.text("/standby_cluster/restore_command").is_empty(),
             Note,
@@ -195,8 +187,7 @@ mod tests {
     use crate::findings::summary;
 
     #[test]
-    fn a_standby_cluster_needs_all_peers_and_no_slots_of_its_own() {
-        let peers = ["10.0.1.7:5432", "10.0.1.8:5432"].map(|text| Address::parse(text).unwrap());
+    fn a_standby_cluster_needs_a_slot_and_none_of_its_own() {
         let slots = json!({"east": {"type": "physical"}, "feed": {"database": "shop", "plugin": "pgoutput"}});
         for (config, expected) in [
             (json!({"slots": slots}), ""),
@@ -204,10 +195,10 @@ mod tests {
             (json!({"standby_cluster": {"host": "10.0.1.100"}}), "note standby-slot"),
             (
                 json!({"standby_cluster": {"host": "10.0.1.7", "restore_command": "cp"}, "slots": slots}),
-                "risk standby-hosts; risk unread-slots:east",
+                "risk unread-slots:east",
             ),
         ] {
-            assert_eq!(summary(&of_standby(&serde_json::from_value(config).unwrap(), &peers)), expected);
+            assert_eq!(summary(&of_standby(&serde_json::from_value(config).unwrap())), expected);
         }
     }
 }

@@ -3,14 +3,15 @@
 //! A paused Patroni still points its members at a leader or a source, and starts and rewinds those that it doubts.
 //! So a held cluster is paused, has no leader, and has neither a source nor `use_pg_rewind`. Whoever resumes it gets no primary.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use baton_plan::managed::PEERS;
+use baton_plan::managed::{MEMBERS, PEERS};
 use serde_json::{Value, json};
 
 use super::addresses;
 use super::api::{Api, Cluster, Config, HOLD, Member, SAVED};
+use super::examine::is_same_host;
 use crate::call::Outputs;
 use crate::exit::{refusal, refuse};
 use crate::host::files;
@@ -183,7 +184,7 @@ pub(super) fn permanent_slot(name: &str) -> Value {
     json!({"slots": {name: {"type": "physical"}}})
 }
 
-/// The member with the most WAL, if the cluster has no leader and all members run.
+/// The member with the most WAL, if the cluster has no leader. In the primary's side, one that does not run may have more.
 fn find_best(side: &Side, cluster: &Cluster) -> Option<String> {
     let position = |member: &Member| {
         Some(Api::of(side, member).ok()?.own().ok()?.xlog.highest()).filter(|_| member.runs())
@@ -191,38 +192,56 @@ fn find_best(side: &Side, cluster: &Cluster) -> Option<String> {
     let all = cluster
         .members
         .iter()
-        .map(|member| Some((member.may_lead(), position(member)?, member.name.clone())));
+        .map(|member| Some((member.may_lead(), position(member)?, member.name.clone())))
+        .filter(|found| found.is_some() || side.values.is_primary().unwrap_or(true));
     let (_, _, name) = Option::<Vec<_>>::from_iter(all)?.into_iter().max()?;
     cluster.leader().is_none().then_some(name)
 }
 
-/// Ends a hold, puts the primary first among the sources, and waits for a leader.
+/// Whether each member of the file runs.
+pub(super) fn is_complete(side: &Side, api: &Api<'_>) -> Result<bool> {
+    let running = Vec::from_iter(api.cluster()?.members.into_iter().filter(Member::runs));
+    Ok(addresses(side, MEMBERS)
+        .iter()
+        .all(|own| running.iter().any(|one| is_same_host(&one.host, &own.host))))
+}
+
+/// Ends a hold, makes all peers the sources with the primary first, and waits for a leader.
+///
+/// Patroni would rewind a member that has missed `follow`, and save nothing. So only a later `start`, when all members follow, restores `use_pg_rewind`.
 pub(super) fn start(side: &Side) -> Result<()> {
     let api = Api::local(side)?;
     let config = require_willing(&api)?;
     if config.standby_section().is_some() {
-        api.patch(&end_hold(&config, standby_section(side, &config)?))?;
+        let change = end_hold(&config, standby_section(side, &config)?);
+        let is_final = !config.is_held() && is_complete(side, &api)?;
+        api.patch(&if is_final {
+            change
+        } else {
+            json!({"pause": null, "standby_cluster": change["standby_cluster"]})
+        })?;
     }
     let has_leader = || {
         let cluster = wake_all(side, &api)?;
         sleep(WAKE_INTERVAL).map(|()| cluster.leader().is_some_and(Member::runs))
     };
-    if !holds_within(ELECTION_TIME, has_leader)? {
-        // A rewound member may have less WAL than the last leader had, and Patroni would never elect it.
-        if let Some(best) = find_best(side, &api.cluster()?).filter(|_| config.is_held()) {
-            _ = api.appoint(&best);
-        }
-        ensure!(
-            holds_within(2 * PATRONI_TIMEOUT, has_leader)?,
-            "Patroni has elected no leader; read its log"
-        );
-    }
-    // A server that `follow` has started lacks the limits and the environment of Patroni's unit.
+    // A server that `follow` has started lacks the environment of Patroni's unit. Patroni may even take it for stopped, or not reach it.
     if config.is_held() && !side.values.is_primary()? {
-        for member in api.cluster()?.members.iter().filter(|member| member.runs()) {
-            if let Err(error) = Api::of(side, member).and_then(|api| api.restart()) {
+        holds_within(ELECTION_TIME, has_leader)?;
+        for member in api.cluster()?.members {
+            if let Err(error) = Api::of(side, &member).and_then(|api| api.restart()) {
                 eprintln!("warning: {error:#}");
             }
+        }
+    }
+    let began = Instant::now();
+    while !holds_within(ELECTION_TIME, has_leader)? {
+        ensure!(began.elapsed() < 2 * PATRONI_TIMEOUT, "Patroni has elected no leader; read its log");
+        // A rewound member may have less WAL than the last leader had, and Patroni would never elect it.
+        if let Some(best) = find_best(side, &api.cluster()?).filter(|_| config.standby_section().is_some())
+            && let Err(error) = api.appoint(&best)
+        {
+            eprintln!("warning: {error:#}");
         }
     }
     Ok(())

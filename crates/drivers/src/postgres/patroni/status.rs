@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::Result;
-use baton_plan::managed::MEMBERS;
+use baton_plan::managed::{MEMBERS, PEERS};
 
 use super::api::{Api, Config, Own};
 use super::examine::is_same_host;
@@ -30,6 +30,10 @@ pub(super) fn status(side: &Side) -> Result<Outputs> {
         .map_or_else(|| Config::stored(side).unwrap_or_default(), |config| config);
     let mut answer = Answer::from_iter(crate::postgres::status::status(side)?);
     answer.retain(|name, _| KEPT.contains(name));
+    // Patroni would recover an unfinished copy as a primary, and write its own log on the primary's timeline.
+    if answer["role"] == "stopped" && side.file("backup_label").exists() {
+        answer.retain(|name, _| !["position", "lineage"].contains(name));
+    }
     if let Some((system, timeline)) = answer.get("lineage").and_then(|text| History::split_lineage(text)) {
         answer.insert("ancestors", History::read(side, timeline)?.ancestors(system));
     }
@@ -38,14 +42,23 @@ pub(super) fn status(side: &Side) -> Result<Outputs> {
     {
         eprintln!("warning: {error:#}");
     }
-    let (sources, primary) = (config.text("/standby_cluster/host"), side.values.get("primary-host"));
-    let is_misled = sources.split(',').skip(1).any(|host| is_same_host(host.trim(), primary));
-    let needs_start = !side.values.is_watching() && (is_misled || config.has_saved() && !config.is_held());
+    let peers = Vec::from_iter(addresses(side, PEERS).into_iter().map(|peer| peer.host));
+    let is_misled = is_misled(&config.text("/standby_cluster/host"), &peers, side.values.get("primary-host"));
+    let can_end_hold =
+        || config.has_saved() && !config.is_held() && hold::is_complete(side, &api).unwrap_or(false);
+    let needs_start = !side.values.is_watching() && (is_misled || can_end_hold());
     answer.insert("needs_start", needs_start.to_string());
     let members = Vec::from_iter(addresses(side, MEMBERS).into_iter().map(|member| member.host));
     let warning = warning(own.as_ref().map_err(|error| format!("{error:#}")), &config, now_ms() / 1000);
     answer.extend(warning.map(|text| ("warning", format!("in {}, {text}", side.values.get("region")))));
     Ok(in_cluster(answer, own.is_ok_and(|own| own.has_lock), &config, &members).into_iter().collect())
+}
+
+/// Whether a standby cluster would miss an election in the other one, or asks another member before the primary. It may also use a balancer.
+fn is_misled(sources: &str, peers: &[String], primary: &str) -> bool {
+    let place = |peer: &str| sources.split(',').position(|host| is_same_host(host.trim(), peer));
+    (1..peers.len()).contains(&peers.iter().filter_map(|peer| place(peer)).count())
+        || place(primary) > Some(0)
 }
 
 fn in_cluster(mut answer: Answer, has_lock: bool, config: &Config, members: &[String]) -> Answer {
@@ -85,6 +98,13 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn a_standby_cluster_needs_all_peers_with_the_primary_first() {
+        let peers = ["10.0.1.7", "10.0.1.8"].map(str::to_owned);
+        let sources = ["10.0.1.7, 10.0.1.8", "10.0.1.100", "", "10.0.1.7", "10.0.1.8,10.0.1.7"];
+        assert_eq!(sources.map(|text| is_misled(text, &peers, &peers[0])), [false, false, false, true, true]);
+    }
 
     #[test]
     fn the_lock_and_the_configuration_say_what_a_role_means() {
