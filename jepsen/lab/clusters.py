@@ -133,7 +133,7 @@ class Clusters:
             service = self.show()
             return bool(service["health"] == "serving" and service["lease"]["lasts_ms"] and set(self.cluster.runs().values()) <= ENDED)
 
-        wait_for("shop to be whole", is_whole)
+        wait_for("shop to be whole", lambda: not any("baton_hold" in self.ask(self.living(side)[0], "config") for side in OTHER) and is_whole())
 
     def steps(self, plan: str) -> list[Any]:
         names = self.cluster.baton("run", "list", "--plan", f"shop-{plan}", "-o", "name").split()
@@ -162,9 +162,9 @@ class Clusters:
         self.world.update_router()
         self.boot(sorted(self.world.off))
 
-    def require_same_rows(self) -> None:
+    def require_same_rows(self, side: str = "") -> None:
         """Clients go on writing, so each member is compared with the primary before and after."""
-        primary = self.servers[self.leader(self.primary())]
+        primary = self.servers[self.leader(side or self.primary())]
         before = primary.rows()
         for host, server in self.servers.items():
             wait_for(f"the rows on {host}", lambda: before <= server.rows())

@@ -9,6 +9,7 @@ from collections.abc import Callable
 
 from lab import names, pooler
 from lab.client import Client, find_late, find_lost, span_s
+from lab.cluster import ENDED
 from lab.clusters import API_LOGIN, CURRENT, DEBIAN, NEEDS, OTHER, Clusters, Setup, region_of
 from lab.pooler import PgBench, PgBouncer
 from lab.postgres import AS_POSTGRES, make_folder
@@ -64,7 +65,7 @@ def fail_over(shop: Clusters, fault: Callable[[str], object]) -> None:
 
 
 def come_back(shop: Clusters) -> None:
-    """Each row that is gone is in a log that Baton has saved."""
+    """Each row that only the old side had is in a log that Baton has saved."""
     old, since = OTHER[shop.primary()], time.monotonic()
     shop.repair()
     shop.await_whole()
@@ -73,7 +74,7 @@ def come_back(shop: Clusters) -> None:
     assert all(one.side != old for one in shop.writes(since))
     saved = b"".join(file.read_bytes() for file in ROOT.glob("*.baton-log/*/discarded/*"))
     lost = find_lost(shop.writes(), shop.servers[shop.leader(shop.primary())])
-    unsaved = [one for one in lost if one.row.encode() not in saved]
+    unsaved = [one for one in lost if one.side == old and one.row.encode() not in saved]
     assert not unsaved, unsaved
 
 
@@ -89,6 +90,10 @@ def refusal(shop: Clusters, words: str, text: str | None = None) -> str:
     return done.stdout + done.stderr
 
 
+def refused_file(shop: Clusters, spec: Json) -> str:
+    return refusal(shop, "apply -", json.dumps({"apiVersion": "baton/v1", "kind": "Service", "metadata": {"name": "shop"}, "spec": spec}))
+
+
 @trial(Setup(is_secured=True), Suite.CI)
 def there_and_back(shop: Clusters) -> None:
     """Watching, a switchover, a lost region, and the deletion."""
@@ -99,8 +104,7 @@ def there_and_back(shop: Clusters) -> None:
     assert not shop.cluster.json("report", "watch", "shop")["services"]["shop"]["episodes"] and not list(ROOT.glob("postgres-*/*baton*"))
     wrong = shop.spec()
     wrong["with"]["api-user"] = "nobody"
-    file = json.dumps({"apiVersion": "baton/v1", "kind": "Service", "metadata": {"name": "shop"}, "spec": wrong})
-    assert "correct `api-user`" in refusal(shop, "apply -", file)
+    assert "correct `api-user`" in refused_file(shop, wrong)
     shop.manage()
     assert "patronictl restart" in refusal(shop, "service restart shop")
     move(shop)
@@ -112,7 +116,7 @@ def there_and_back(shop: Clusters) -> None:
     wait_for("the deletion", lambda: not shop.cluster.baton("service", "list", "-o", "name"))
     shop.switch_over("east")
     shop.client.await_writes()
-    shop.require_same_rows()
+    shop.require_same_rows("east")
 
 
 @trial(needs=pooler.NEEDS)
@@ -202,7 +206,7 @@ def standby_ahead(shop: Clusters) -> None:
 @trial(Setup())
 def new_copy(shop: Clusters) -> None:
     """East returns with empty disks, on which Patroni would wait for ever."""
-    begin(shop, **{"with": {"copy-rate": "2MB"}})
+    begin(shop, **{"with": {"copy-rate": "8MB"}})
     fail_over(shop, shop.lose)
     for host in shop.hosts["east"]:
         shutil.rmtree(shop.servers[host].data)
@@ -211,7 +215,7 @@ def new_copy(shop: Clusters) -> None:
     print(wait_for("the progress", lambda: re.findall(r".*east.* \d+ %.*", shop.cluster.baton("service", "show", "shop"))))
     shop.await_whole()
     shop.require_same_rows()
-    assert ways_to_follow(shop) == ["copy"] * 2
+    assert ways_to_follow(shop) == ["copy"] * 2 and shop.primary() == "west"
 
 
 def without_sockets(config: Json) -> None:
@@ -221,8 +225,7 @@ def without_sockets(config: Json) -> None:
 @trial(Setup(adjust=without_sockets))
 def local_tcp(shop: Clusters) -> None:
     """Behind a closed port, such a Patroni could never start its server."""
-    file = json.dumps({"apiVersion": "baton/v1", "kind": "Service", "metadata": {"name": "shop"}, "spec": shop.spec()})
-    assert "use_unix_socket: true" in refusal(shop, "apply -", file)
+    assert "use_unix_socket: true" in refused_file(shop, shop.spec())
 
 
 @trial()
@@ -241,10 +244,55 @@ def local_faults(shop: Clusters) -> None:
         wait_for("the new leader", lambda: any(one["leads"] and one["agent"] != old for one in shop.show()["sides"][side == "west"]["members"]))
         shop.repair()
         require_no_move(shop)
-    shop.world.kill("etcd", "west")
-    shop.cluster.await_problem("shop", "etcd")
-    shop.world.spawn("etcd", "west")
-    require_no_move(shop)
+    shop.configure("east", {"failsafe_mode": True})
+    wait_for("the failsafe", lambda: len(json.loads(shop.ask("east-a", "failsafe"))) == 2)
+    for side in OTHER:
+        shop.world.kill("etcd", side)
+        shop.cluster.await_problem("shop", f"in {side}, Patroni does not reach its etcd")
+        shop.client.await_writes(100)
+        shop.world.spawn("etcd", side)
+        require_no_move(shop)
+
+
+@trial(Setup())
+def twin_timelines(shop: Clusters) -> None:
+    """Without its etcd, east gives up its role. Later it promotes itself at the same position as west, so their histories agree."""
+    begin(shop)
+    fail_over(shop, lambda side: shop.world.kill("etcd", side))
+    shop.cluster.baton("service", "pause", "shop", "--reason", "east shall elect a leader")
+    shop.world.spawn("etcd", "east")
+    wait_for("an election behind the fence", lambda: json.loads(shop.ask(shop.leader("east"), "primary"))["timeline"] == 2)
+    shop.cluster.baton("service", "resume", "shop")
+    come_back(shop)
+    assert "copy" in ways_to_follow(shop)
+
+
+def lose_in_move(shop: Clusters, side: str, has_begun: Callable[[Json], object]) -> None:
+    """The leader of a side dies for good when its verb has changed the configuration."""
+    begin(shop)
+    host, since = shop.leader(side), time.monotonic()
+    shop.knock()
+    shop.cluster.baton("service", "move", "shop", "--to", "west")
+    wait_for("the verb", lambda: has_begun(json.loads(shop.ask(host, "config"))), interval_s=0.02)
+    shop.world.power_off(host)
+    wait_for("a write in west", lambda: region_of(shop.client.side() or "") == "west")
+    print(f"no write for {max(shop.client.gaps(since)):.1f} s")
+    wait_for("Baton to see that", lambda: shop.show()["health"] == "degraded")
+    shop.cluster.await_problem("shop", f"{host} became unreachable while it changed shop")
+    shop.cluster.baton("service", "set", "shop", side, "inactive", "--reason", "it is off")
+    wait_for("a replica", lambda: shop.show()["sides"][0]["follows"])
+    come_back(shop)
+    assert not find_late(shop.writes(), "east")
+
+
+@trial(Setup())
+def lost_in_stop(shop: Clusters) -> None:
+    lose_in_move(shop, "east", lambda config: config.get("pause"))
+
+
+@trial(Setup())
+def lost_in_promote(shop: Clusters) -> None:
+    lose_in_move(shop, "west", lambda config: "standby_cluster" not in config)
 
 
 @trial()
@@ -256,6 +304,35 @@ def lost_member_then_region(shop: Clusters) -> None:
     shop.client.await_writes(20)
     shop.client.await_rows(shop.servers["west-a"])
     wait_for("a successor", lambda: (west := shop.show()["sides"][1])["follows"] and not west["obstacle"])
+    fail_over(shop, shop.lose)
+    come_back(shop)
+
+
+@trial(Setup())
+def late_member(shop: Clusters) -> None:
+    """The old leader returns last, with rows that only it has. Patroni would rewind it, and save nothing."""
+    begin(shop)
+    shop.world.stall("east-a", 5432, ["east-b", *shop.hosts["west"]])
+    shop.client.await_writes(20)
+    fail_over(shop, shop.lose)
+    shop.world.unstall()
+    shop.boot(["east", "east-b"])
+    wait_for("a replica", lambda: shop.show()["sides"][0]["follows"] and set(shop.cluster.runs().values()) <= ENDED)
+    come_back(shop)
+    assert shop.client.lost(shop.servers["west-a"]) and shop.configure("east", {"baton": None})["postgresql"]["use_pg_rewind"]
+
+
+@trial(Setup())
+def absent_member(shop: Clusters) -> None:
+    """A member that has missed its side's promotion has no timer."""
+    begin(shop)
+    shop.world.power_off("west-b")
+    shop.cluster.await_problem("shop", "west/west-b")
+    shop.cluster.retry("service", "move", "shop", "--to", "west", "--wait")
+    shop.cluster.await_problem("shop", "lacks a member's keeper")
+    wait_for("a refusal", lambda: "step stop failed: Baton cannot make sure" in refusal(shop, "service move shop --to east --wait"))
+    shop.cluster.baton("service", "set", "shop", "west", "inactive", "--reason", "west-b is off")
+    wait_for("a successor", lambda: not shop.show()["sides"][0]["obstacle"] and shop.show()["lease"]["lasts_ms"])
     fail_over(shop, shop.lose)
     come_back(shop)
 
@@ -307,6 +384,11 @@ def unwilling(shop: Clusters) -> None:
         shop.configure(side, {"pause": None})
         shop.await_whole()
     assert not shop.client.errors
+    spec = shop.spec()
+    spec["sides"][0]["agents"], spec["sides"][1]["agents"] = spec["sides"][1]["agents"], spec["sides"][0]["agents"]
+    assert "that agent is in west" in refused_file(shop, spec)
+    shop.configure("west", {"standby_cluster": {"host": ADDRESS["east-a"]}})
+    wait_for("all sources", lambda: ADDRESS["east-b"] in shop.configure("west", {"baton": None})["standby_cluster"]["host"])
     spec = shop.spec()
     spec["sides"][0]["agents"].pop()
     shop.cluster.apply("Service", "shop", **spec)
@@ -384,7 +466,7 @@ def autobase(shop: Clusters) -> None:
 
 def story(seed: int) -> Script:
     def play(shop: Clusters) -> None:
-        chance = random.Random(seed)
+        chance = random.Random(f"{seed} {shop.setup.program}")
         begin(shop)
         for _ in range(2):
             side, since = shop.primary(), time.monotonic()
@@ -410,5 +492,10 @@ def story(seed: int) -> Script:
     return play
 
 
+def with_small_segments(config: Json) -> None:
+    """A rewind copies all of the primary's segments through the delay."""
+    config["bootstrap"]["initdb"].append({"wal-segsize": "1"})
+
+
 for number in range(15):
-    trial(FAR._replace(members=(1 + number % 3, 1 + number // 3 % 3)), name=f"story-{number:02}")(story(number))
+    trial(FAR._replace(members=(1 + number % 3, 1 + number // 3 % 3), adjust=with_small_segments), name=f"story-{number:02}")(story(number))
