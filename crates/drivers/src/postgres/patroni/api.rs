@@ -124,8 +124,7 @@ impl Config {
 
     /// That of a standby cluster, also during a hold.
     pub(super) fn standby_section(&self) -> Option<&Value> {
-        let own = if self.has_saved() { &self.0[SAVED] } else { &self.0 };
-        own.get("standby_cluster").filter(|_| self.has_saved() || self.is_standby())
+        self.0[SAVED].get("standby_cluster").or(self.0.get("standby_cluster").filter(|_| self.is_standby()))
     }
 
     /// The value outside of a hold.
@@ -330,6 +329,13 @@ mod tests {
             let config = Config(json!({"pause": pause}));
             assert_eq!([config.is_held(), config.is_paused_by_person()], expected, "{config:?}");
         }
+    }
+
+    #[test]
+    fn a_cluster_that_was_promoted_by_hand_before_its_rewind_was_restored_is_no_standby() {
+        let held = Config(json!({SAVED: {"standby_cluster": {"host": "peer"}}}));
+        let promoted = Config(json!({SAVED: {"use_pg_rewind": true}}));
+        assert_eq!([held, promoted].map(|config| config.standby_section().is_some()), [true, false]);
     }
 
     #[test]

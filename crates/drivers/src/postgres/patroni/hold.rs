@@ -214,11 +214,12 @@ pub(super) fn start(side: &Side) -> Result<()> {
     let config = require_willing(&api)?;
     if config.standby_section().is_some() {
         let change = end_hold(&config, standby_section(side, &config)?);
+        let saved = config.has_saved().then(|| json!({"standby_cluster": null}));
         let is_final = !config.is_held() && is_complete(side, &api)?;
         api.patch(&if is_final {
             change
         } else {
-            json!({"pause": null, "standby_cluster": change["standby_cluster"]})
+            json!({"pause": null, "standby_cluster": change["standby_cluster"], SAVED: saved})
         })?;
     }
     let has_leader = || {
@@ -251,7 +252,8 @@ pub(super) fn release(side: &Side) -> Result<()> {
     let api = Api::local(side)?;
     let config = api.wake()?;
     if config.has_saved() && !config.is_paused_by_person() {
-        api.patch(&end_hold(&config, standby_section(side, &config)?))?;
+        let section = config.standby_section().map(|_| standby_section(side, &config)).transpose()?;
+        api.patch(&end_hold(&config, section.into()))?;
     }
     if !config.text(&format!("/postgresql/parameters/{FORMER_SLOT}")).is_empty() {
         api.patch(&json!({"postgresql": {"parameters": {FORMER_SLOT: null}}}))?;

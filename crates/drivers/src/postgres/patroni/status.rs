@@ -27,7 +27,7 @@ pub(super) fn status(side: &Side) -> Result<Outputs> {
         .as_ref()
         .ok()
         .and_then(|_| api.config().ok())
-        .map_or_else(|| Config::stored(side).unwrap_or_default(), |config| config);
+        .unwrap_or_else(|| Config::stored(side).unwrap_or_default());
     let mut answer = Answer::from_iter(crate::postgres::status::status(side)?);
     answer.retain(|name, _| KEPT.contains(name));
     // Patroni would recover an unfinished copy as a primary, and write its own log on the primary's timeline.

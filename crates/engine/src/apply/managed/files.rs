@@ -205,6 +205,17 @@ impl State {
                 "the sides of a service cannot become clusters, or stop being clusters; apply the file with `failover: watch` first, or delete it with `baton service delete {name}`"
             ));
         }
+        let is_kept = |agent: &String| {
+            new.managed.iter().flat_map(|new| &new.members).any(|member| member.agent == *agent)
+        };
+        if let Some((region, agent)) = service.record.sides.iter().find_map(|(region, side)| {
+            Some((region, side.lost_actor.as_ref().filter(|agent| !is_kept(agent))?))
+        }) {
+            return refuse(format!(
+                "{agent} may still be changing {name}; switch its host off, and first run `{}`",
+                Next::DeclareOff(name, region)
+            ));
+        }
         let address = |file: &Managed| {
             let leader = service.server(service.primary()?)?;
             let side = file

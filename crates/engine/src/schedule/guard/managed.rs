@@ -84,14 +84,14 @@ impl Transition<'_> {
             let why = if member.region == task.side { "takes no steps" } else { "is in the other side" };
             return Some(Verdict::Skip(format!("{} {why}", member.agent).into()));
         }
-        if let Some(WantedAgents::Name(agent)) = self.available().wanted_agents(index, &task.side)
-            && service.file.members.iter().any(|member| member.agent == agent && !service.can_act(member))
-        {
-            return Some(refuse(format!("{agent} takes no steps")));
-        }
+        // The next run of a cluster chooses another member.
+        let absent = service.file.members.iter().filter(|member| !service.can_act(member)).find(|member| {
+            matches!(self.available().wanted_agents(index, &task.side), Some(WantedAgents::Name(agent)) if agent == member.agent)
+        });
         let judge =
             Judge { service, task, is_graceful, runnable_ms: state.runnable_ms.unwrap_or(task.began_ms) };
         Some(match judge.judge(verb).err() {
+            None if let Some(member) = absent => refuse(format!("{} takes no steps", member.agent)),
             None if state.status == Status::Waiting && state.attempts.len() >= MAX_ATTEMPTS => {
                 refuse(state.attempt().and_then(|attempt| attempt.reason_text()).unwrap_or_default())
             }
