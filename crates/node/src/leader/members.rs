@@ -16,6 +16,7 @@ use crate::leader::sides::Outputs;
 /// After one member has answered, each other one gets this time. A host that has just died still counts as live.
 const LAGGARD_TIMEOUT: Duration = Duration::from_millis(1500);
 
+type Findings = Result<Vec<Finding>, String>;
 type Answers<'a> = BTreeMap<&'a String, Result<Outputs, String>>;
 
 /// The answers by agent. `None` if no agent has answered.
@@ -52,9 +53,7 @@ pub(super) fn runs(service: &ManagedService<'_>, member: &ManagedSide) -> Option
 }
 
 /// A finding that only some of the members have names the first of them.
-pub(super) fn findings(
-    answers: Vec<Option<(&String, Result<Vec<Finding>, String>)>>,
-) -> Option<Result<Vec<Finding>, String>> {
+pub(super) fn findings(answers: Vec<Option<(&String, Findings)>>) -> Option<Findings> {
     let mut found = Vec::new();
     for (agent, answer) in answers.into_iter().flatten() {
         match answer {
