@@ -64,8 +64,9 @@ case $template in
     shows_effect() { [ -e data/copied ] && prints t sql 'SELECT pg_is_in_recovery()'; } ;;
   patroni-demote)
     reset() { configure null; await is_primary; }
-    # The cluster also answers for the one that it is to follow.
-    params() { lines "url=http://127.0.0.1:$port2" "leader=http://127.0.0.1:$port2" "port=$port5" "authorization=file:$T/authorization"; }
+    params() { lines "url=http://127.0.0.1:$port2" "leader=http://127.0.0.1:$port5" "port=$port5" "authorization=file:$T/authorization"; }
+    # It answers for the cluster that this one is to follow.
+    on_curl() { case "$*" in *":$port5/patroni") echo '{"state": "running", "role": "standby_leader"}' ;; *) exec curl "$@" ;; esac; }
     hold() { sql "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'" >frozen; kill -STOP "$(cat frozen)"; }
     finish() { kill -CONT "$(cat frozen)"; }
     shows_effect() { LC_ALL=C "$bin/pg_controldata" data | grep 'state:.*recovery'; } ;;
