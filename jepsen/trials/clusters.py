@@ -14,7 +14,7 @@ from lab.clusters import API_LOGIN, CURRENT, DEBIAN, NEEDS, OTHER, Clusters, Set
 from lab.pooler import PgBench, PgBouncer
 from lab.postgres import AS_POSTGRES, make_folder
 from lab.system import Json, attempt, run, wait_for
-from lab.world import ADDRESS, REGIONS, ROOT, inside, write_file
+from lab.world import ADDRESS, REGIONS, ROOT, frozen, inside, write_file
 from trials.trial import Group, Suite
 
 FAR = Setup(is_far=True)
@@ -272,9 +272,11 @@ def lose_in_move(shop: Clusters, side: str, has_begun: Callable[[Json], object])
     begin(shop)
     host, since = shop.leader(side), time.monotonic()
     shop.knock()
-    shop.cluster.baton("service", "move", "shop", "--to", "west")
-    wait_for("the verb", lambda: has_begun(json.loads(shop.ask(host, "config"))), interval_s=0.02)
-    shop.world.power_off(host)
+    # A shutdown waits for this process, so the verb cannot end first.
+    with frozen(*([shop.servers[host].process("autovacuum launcher")] if side == "east" else [])):
+        shop.cluster.baton("service", "move", "shop", "--to", "west")
+        wait_for("the verb", lambda: has_begun(json.loads(shop.ask(host, "config"))), interval_s=0.02)
+        shop.world.power_off(host)
     wait_for("a write in west", lambda: region_of(shop.client.side() or "") == "west")
     print(f"no write for {max(shop.client.gaps(since)):.1f} s")
     wait_for("Baton to see that", lambda: shop.show()["health"] == "degraded")
