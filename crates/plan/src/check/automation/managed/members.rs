@@ -10,8 +10,8 @@ use crate::managed::{MEMBERS, ManagedSide, PEERS};
 /// A lease has room for eight keepers.
 const MAX_MEMBERS: usize = 3;
 
-/// The agent of a server, and where the file or the cluster has its other facts.
-pub(super) struct Place<'a> {
+/// What the file says about one server, before its values are checked.
+pub(super) struct ServerEntry<'a> {
     pub(super) field: Field<'a>,
     pub(super) agent: String,
     /// That of its host, if that has joined.
@@ -23,7 +23,7 @@ pub(super) struct Place<'a> {
 pub(super) fn read<T>(
     agents: Field<'_>,
     hosts: &UsedHosts,
-    read: impl Fn(Place<'_>) -> Option<T>,
+    read: impl Fn(ServerEntry<'_>) -> Option<T>,
 ) -> Option<Vec<T>> {
     let items = agents.read_items("write `agents: [east-1, east-2]`");
     if !agents.is_list() {
@@ -44,7 +44,7 @@ pub(super) fn read<T>(
                 "let it join first, or write the member as `{agent: …, host: …}`",
             );
         }
-        read(Place { field, agent, address, host: get("host"), with: get("with") })
+        read(ServerEntry { field, agent, address, host: get("host"), with: get("with") })
     }))
 }
 

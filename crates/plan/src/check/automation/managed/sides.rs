@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use super::drivers::{CLIENT_LOGIN, Driver};
-use super::members::{self, Place};
+use super::members::{self, ServerEntry};
 use crate::check::automation::dataset::region;
 use crate::check::field::{Field, all_valid, optional};
 use crate::check::fields::Fields;
@@ -149,9 +149,10 @@ fn side(
     let never = optional(get("failover").map(|field| read_keyword(field, &[("never", ())])));
     let own = optional(get("with").map(|with| values(with, driver)));
     let shared = Values::from_iter(shared.clone().into_iter().chain(own?.unwrap_or_default()));
-    let read = |place: Place<'_>| Some((server_values(&place, &shared, driver, has_data)?, place.agent));
-    let place = |agent: String, address| {
-        Some(vec![read(Place { field, agent, address, host: get("host"), with: None })?])
+    let read =
+        |entry: ServerEntry<'_>| Some((server_values(&entry, &shared, driver, has_data)?, entry.agent));
+    let read_one = |agent: String, address| {
+        Some(vec![read(ServerEntry { field, agent, address, host: get("host"), with: None })?])
     };
     let servers = match (get("agents"), get("agent")) {
         (Some(agents), _) if !driver.is_some_and(Driver::has_members) => agents.refuse(
@@ -163,7 +164,7 @@ fn side(
         }
         (Some(agents), _) => members::read(agents, hosts, read),
         (_, Some(field)) => {
-            parse_word(field, "the name of an agent", "._-").and_then(|agent| place(agent, None))
+            parse_word(field, "the name of an agent", "._-").and_then(|agent| read_one(agent, None))
         }
         _ => hosts
             .of_sides
@@ -179,7 +180,7 @@ fn side(
                 },
                 Some,
             )
-            .and_then(|(agent, address)| place(agent, Some(address))),
+            .and_then(|(agent, address)| read_one(agent, Some(address))),
     };
     let (region, may_take_over) = (region?, never?.is_none());
     let server = |(values, agent)| ManagedSide { region: region.clone(), agent, values, may_take_over };
@@ -187,14 +188,14 @@ fn side(
 }
 
 fn server_values(
-    place: &Place<'_>,
+    entry: &ServerEntry<'_>,
     shared: &Values,
     driver: Option<&Driver>,
     has_data: bool,
 ) -> Option<Values> {
-    let field = place.field;
-    let host = optional(place.host.map(|field| parse_word(field, "a host name or an address", "._-:")));
-    let own = optional(place.with.map(|with| values(with, driver)));
+    let field = entry.field;
+    let host = optional(entry.host.map(|field| parse_word(field, "a host name or an address", "._-:")));
+    let own = optional(entry.with.map(|with| values(with, driver)));
     let mut values = shared.clone();
     values.extend(own?.unwrap_or_default());
     if driver.is_some() && values.get(CLIENT_LOGIN[0].0).is_some_and(String::is_empty) {
@@ -208,8 +209,8 @@ fn server_values(
             values.insert(name.to_owned(), values.get(fallback).cloned().unwrap_or_default());
         }
     }
-    values.extend(place.address.clone().map(|address| ("host".to_owned(), address)));
-    if let Some((field, host)) = place.host.zip(host?) {
+    values.extend(entry.address.clone().map(|address| ("host".to_owned(), address)));
+    if let Some((field, host)) = entry.host.zip(host?) {
         if host.matches(':').count() == 1 {
             return field
                 .refuse("`host` has a port", "write the port under `with`, such as `with: {port: 5432}`");
