@@ -406,4 +406,6 @@ changes! {
     WATCHING = 8 => watches_services;
     /// Stored sentences about a service say replica, fenced, unreachable and RPO.
     USUAL_TERMS = 8 => uses_usual_terms;
+    /// Registering a managed service leaves the old versions of deleted plans alone.
+    MANY_SERVICES = 8 => has_many_services;
 }

@@ -116,7 +116,8 @@ impl State {
             };
             conflicts.extend(rejection.map(|rejection| conflicts::at_start(&document.id(), rejection)));
         }
-        self.delete_old_versions(|name| plans.contains(name));
+        self.delete_old_versions(&plans);
+        self.empty_deleted_plans();
         self.forget_checks_of_parents(plans);
         conflicts
     }

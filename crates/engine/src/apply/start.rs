@@ -169,8 +169,8 @@ impl State {
             }
         }
         self.started += 1;
-        if start.id.is_none() {
-            self.plans.entry(start.plan.to_owned()).or_default().runs = number;
+        if let Some(history) = self.plans.get_mut(start.plan).filter(|_| start.id.is_none()) {
+            history.runs = number;
         }
         if let Some((task, (name, _))) = task {
             self.services.change_managed(at, name, None, |record| record.begin_task(&id, task.clone()));

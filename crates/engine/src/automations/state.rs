@@ -215,11 +215,16 @@ impl Automations {
         self.alarm_ms = time_ms;
     }
 
-    /// All of one kind that are enabled, by name.
-    pub fn enabled(&self, kind: Kind) -> impl Iterator<Item = (&String, &Arc<Registered>)> {
-        let of_kind =
+    /// All of one kind, by name.
+    pub(crate) fn of_kind(&self, kind: Kind) -> impl Iterator<Item = (&String, &Arc<Registered>)> {
+        let all =
             self.by_name.range((kind, String::new())..).take_while(move |((other, _), _)| *other == kind);
-        of_kind.filter(|(_, one)| one.disabled.is_none()).map(|((_, name), one)| (name, one))
+        all.map(|((_, name), one)| (name, one))
+    }
+
+    /// Those of them that are enabled.
+    pub fn enabled(&self, kind: Kind) -> impl Iterator<Item = (&String, &Arc<Registered>)> {
+        self.of_kind(kind).filter(|(_, one)| one.disabled.is_none())
     }
 
     /// The enabled drills that a signal with these labels stops, by name.

@@ -1,7 +1,8 @@
 //! Registered plans and step templates, with all of their versions.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Deref;
+use std::sync::{Arc, OnceLock};
 
 use baton_plan::StepTemplate;
 use baton_plan::graph::Graph;
@@ -9,6 +10,7 @@ use baton_plan::plan::{Plan, Step, StepIndex};
 use baton_plan::stored::{since_3, since_4};
 use serde::{Deserialize, Serialize};
 
+use crate::derived::Derived;
 use crate::log::Moment;
 
 /// One version of a plan, with its graph.
@@ -88,6 +90,11 @@ impl PlanVersion {
         self.source.is_empty() && self.plan.steps.is_empty()
     }
 
+    /// Whether it runs another plan, or may change a service. The plans of managed services do neither.
+    fn is_linked(&self) -> bool {
+        !self.children.is_empty() || !self.changing.is_empty() || self.plan.finally.0.is_some()
+    }
+
     /// Finds a step by its name.
     pub fn step(&self, name: &str) -> Option<StepIndex> {
         self.by_name.get(name).copied()
@@ -115,7 +122,55 @@ impl From<PlanVersion> for Stored {
 }
 
 /// All plans by name.
-pub type Plans = BTreeMap<String, PlanHistory>;
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct Plans {
+    by_name: BTreeMap<String, PlanHistory>,
+    /// The plans with a linked version. They are few beside those of managed services.
+    #[serde(skip)]
+    linked: Derived<OnceLock<BTreeSet<String>>>,
+}
+
+impl Deref for Plans {
+    type Target = BTreeMap<String, PlanHistory>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.by_name
+    }
+}
+
+impl FromIterator<(String, PlanHistory)> for Plans {
+    fn from_iter<All: IntoIterator<Item = (String, PlanHistory)>>(all: All) -> Self {
+        Plans { by_name: all.into_iter().collect(), ..Plans::default() }
+    }
+}
+
+impl Plans {
+    pub(crate) fn get_mut(&mut self, name: &str) -> Option<&mut PlanHistory> {
+        self.by_name.get_mut(name)
+    }
+
+    /// Makes it the newest version of its plan.
+    pub(crate) fn add(&mut self, version: PlanVersion) {
+        let name = version.plan.name.clone();
+        if let Some(linked) = self.linked.get_mut().filter(|_| version.is_linked()) {
+            linked.insert(name.clone());
+        }
+        let history = self.by_name.entry(name).or_default();
+        history.versions.push(Arc::new(version));
+        history.deleted_ms = None;
+    }
+
+    /// Newest versions by name, among them all that run another plan or change a service.
+    pub(crate) fn linked(&self) -> impl Iterator<Item = &Arc<PlanVersion>> {
+        let names = self.linked.get_or_init(|| {
+            let linked =
+                self.iter().filter(|(_, history)| history.versions.iter().any(|one| one.is_linked()));
+            linked.map(|(name, _)| name.clone()).collect()
+        });
+        names.iter().filter_map(|name| self.get(name)?.version(None))
+    }
+}
 
 /// One version of a step template.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

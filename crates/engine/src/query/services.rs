@@ -204,15 +204,14 @@ impl State {
 
     /// The plans whose newest version changes a service, also in `finally`.
     pub fn plans_changing(&self, name: &str) -> Vec<String> {
-        let newest = self.plans.iter().filter_map(|(plan, history)| Some((plan, history.version(None)?)));
-        let changing = newest.filter(|(plan, version)| {
+        let changing = self.plans.linked().filter(|version| {
             let finally = version.plan.finally.0.iter().flat_map(|finally| &finally.steps);
             let steps = version.changing.iter().map(|index| &version.plan.steps[*index]).chain(finally);
             steps.flat_map(|step| &step.service_changes.0).any(|change| change.service == name)
-                && !PlanKind::of(plan).is_internal()
+                && !PlanKind::of(&version.plan.name).is_internal()
         });
         let generated = self.service(name).into_iter().flat_map(|(service, _)| service.generated_plans());
-        changing.map(|(plan, _)| plan.clone()).chain(generated.map(|plan| plan.name.clone())).collect()
+        changing.map(|version| &version.plan).chain(generated).map(|plan| plan.name.clone()).collect()
     }
 
     pub(super) fn is_being_moved(&self, name: &str) -> bool {

@@ -27,6 +27,7 @@ use super::store::log_store::LogStore;
 use super::store::snapshot::SnapshotFolder;
 use super::store::state_machine::{Machine, Raft};
 use super::types::*;
+use crate::blocking::in_place;
 use crate::clock::Clock;
 use crate::config::Config;
 
@@ -180,6 +181,11 @@ impl Cluster {
     /// Reads the state as [`Machine::read`].
     pub(crate) fn read<T>(&self, look: impl FnOnce(&State) -> T) -> T {
         self.0.machine.read(look)
+    }
+
+    /// Reads a copy of the state, so that a long look at all services holds up no entry and no renewal of a lease.
+    pub(crate) fn read_copy<T>(&self, look: impl FnOnce(&State) -> T) -> T {
+        in_place(|| look(&self.read(State::clone)))
     }
 
     /// The clock for a new leader. It counts from when this member received the newest stamp, so that it includes the

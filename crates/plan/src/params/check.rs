@@ -1,7 +1,7 @@
 //! Checks whether a parameter accepts a value.
 
-use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use regex::{Regex, RegexBuilder};
 
@@ -22,7 +22,7 @@ pub(super) const MAX_VALUE_BYTES: usize = 64 << 10;
 pub(crate) const MAX_ITEM: usize = 200;
 /// The largest compiled regular expression, in bytes.
 const MAX_REGEX: usize = 256 << 10;
-/// The most regular expressions that a thread keeps.
+/// The most compiled regular expressions that are kept.
 const MAX_COMPILED: usize = 64;
 /// A parameter with this in its pattern says where a secret is.
 const SECRET_SOURCE: &str = "(env|file):";
@@ -48,7 +48,7 @@ impl Param {
         match self.kind {
             // The value is probably the secret itself, so the message must not repeat it.
             ParamKind::String if is_secret_source && Rules::of(version).hides_secret_values() => {
-                self.check_choice(value, pattern.as_ref()).map_err(|_| {
+                self.check_choice(value, pattern.as_deref()).map_err(|_| {
                     format!(
                         "parameter `{}` must say where the secret is, as `env:NAME` or `file:PATH`; do not give the secret itself",
                         self.name
@@ -58,9 +58,9 @@ impl Param {
             ParamKind::List => {
                 let items =
                     items(value, version).map_err(|wrong| format!("parameter `{}`: {wrong}", self.name))?;
-                items.iter().try_for_each(|item| self.check_choice(item, pattern.as_ref()))
+                items.iter().try_for_each(|item| self.check_choice(item, pattern.as_deref()))
             }
-            _ => self.check_choice(value, pattern.as_ref()),
+            _ => self.check_choice(value, pattern.as_deref()),
         }?;
         self.check_bounds(value)
     }
@@ -158,27 +158,24 @@ pub(crate) fn list_violation(items: &[String], version: u32) -> Option<String> {
     Some(wanted)
 }
 
-thread_local! {
-    /// Compiled regular expressions. Steps and triggers use the same ones again and again, and compiling
-    /// takes far longer than matching.
-    static COMPILED: RefCell<BTreeMap<String, Regex>> = const { RefCell::new(BTreeMap::new()) };
-}
+/// Drivers, steps and triggers use the same regular expressions again and again, and compiling takes far longer than matching.
+static COMPILED: Mutex<BTreeMap<String, Arc<Regex>>> = Mutex::new(BTreeMap::new());
 
 /// Compiles a regular expression that must match a whole value.
-pub(crate) fn regex(pattern: &str) -> Result<Regex, String> {
-    if let Some(built) = COMPILED.with_borrow(|compiled| compiled.get(pattern).cloned()) {
-        return Ok(built);
+pub(crate) fn regex(pattern: &str) -> Result<Arc<Regex>, String> {
+    let compiled = || COMPILED.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(built) = compiled().get(pattern) {
+        return Ok(Arc::clone(built));
     }
     let build = |text: &str| RegexBuilder::new(text).size_limit(MAX_REGEX).nest_limit(32).build();
     // Compiled alone first: otherwise an unbalanced `)` in it could close the group around it.
     let built = build(pattern).and_then(|_| build(&format!(r"\A(?:{pattern})\z")));
-    let built = built.map_err(|error| format_regex_error(&error))?;
-    COMPILED.with_borrow_mut(|compiled| {
-        if compiled.len() >= MAX_COMPILED {
-            compiled.pop_last();
-        }
-        compiled.insert(pattern.to_owned(), built.clone());
-    });
+    let built = Arc::new(built.map_err(|error| format_regex_error(&error))?);
+    let mut compiled = compiled();
+    if compiled.len() >= MAX_COMPILED {
+        compiled.pop_last();
+    }
+    compiled.insert(pattern.to_owned(), Arc::clone(&built));
     Ok(built)
 }
 

@@ -261,9 +261,11 @@ impl State {
         for plan in Vec::from_iter(gone.map(|plan| plan.name.clone())) {
             self.mark_deleted(at.stamp.time_ms, &plan);
         }
+        let register =
+            if self.rules().has_many_services() { State::replace_plan } else { State::register_plan };
         for plan in kept {
             // A plan without `finally` is never refused.
-            let _ = self.register_plan(at, request, plan, new.map_or("", |(_, source)| source));
+            let _ = register(self, at, request, plan, new.map_or("", |(_, source)| source));
             self.sets.remove(&DocumentKind::Plan.id(&plan.name));
         }
     }
@@ -387,16 +389,16 @@ impl State {
         let plans =
             self.plans_changing(name).into_iter().filter(|plan| PlanKind::of(plan) == PlanKind::Registered);
         let plans = Vec::from_iter(plans.filter(|plan| self.owner_of_plan(plan).is_none()));
-        let automations = self.automations.by_name().iter().filter(|((_, own), one)| match &one.automation {
-            Automation::Trigger(trigger) => {
-                plans.contains(&trigger.then.plan)
-                    || self.owner_of_plan(&trigger.then.plan) == Some(name)
-                    || one.automation.service_condition().is_some_and(|condition| condition.service == name)
-            }
-            Automation::Dataset(_) => own == name && self.service_of(own).is_none(),
-            _ => false,
+        let triggers = self.automations.of_kind(Kind::Trigger).filter(|(_, one)| {
+            one.trigger()
+                .map(|trigger| &trigger.then.plan)
+                .is_some_and(|plan| plans.contains(plan) || self.owner_of_plan(plan) == Some(name))
+                || one.automation.service_condition().is_some_and(|condition| condition.service == name)
         });
-        let mut all = Vec::from_iter(automations.map(|((kind, own), _)| DocumentKind::from(*kind).id(own)));
+        let mut all = Vec::from_iter(triggers.map(|(own, _)| DocumentKind::Trigger.id(own)));
+        if self.automations.dataset(name).is_some() && self.service_of(name).is_none() {
+            all.push(DocumentKind::Dataset.id(name));
+        }
         all.extend(plans.iter().map(|plan| DocumentKind::Plan.id(plan)));
         all.sort_by(|one, other| other.cmp(one));
         all

@@ -66,15 +66,21 @@ impl State {
         history.versions.iter().rfind(|one| one.source == version.source).cloned()
     }
 
-    /// Deletes versions that only deleted runs have used: those of the chosen plans, and those of deleted plans.
-    pub(crate) fn delete_old_versions(&mut self, is_chosen: impl Fn(&str) -> bool) {
+    /// Deletes the old versions of all deleted plans.
+    pub(crate) fn empty_deleted_plans(&mut self) {
+        let deleted = self.plans.iter().filter(|(_, history)| history.deleted_ms.is_some());
+        self.delete_old_versions(&Vec::from_iter(deleted.map(|(name, _)| name.clone())));
+    }
+
+    /// Deletes the versions of these plans that only deleted runs have used.
+    pub(crate) fn delete_old_versions<'a>(&mut self, plans: impl IntoIterator<Item = &'a String>) {
         let deleted_until_ms = self.retention.deleted_until_ms;
         let needed = self.active.iter().flat_map(|id| self.needed_versions(&self.runs[id]));
         let in_use: BTreeSet<_> = needed.collect();
-        for (name, history) in
-            self.plans.iter_mut().filter(|(name, history)| is_chosen(name) || history.deleted_ms.is_some())
-        {
-            history.delete_old(deleted_until_ms, |version| in_use.contains(&(name.clone(), version)));
+        for name in plans {
+            if let Some(history) = self.plans.get_mut(name) {
+                history.delete_old(deleted_until_ms, |version| in_use.contains(&(name.clone(), version)));
+            }
         }
     }
 }

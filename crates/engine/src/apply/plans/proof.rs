@@ -75,7 +75,9 @@ impl State {
     pub(crate) fn adopt_proofs(&mut self) {
         let known = self.plans.keys().filter_map(|plan| Some((plan.clone(), self.inferred_proof(plan)?)));
         for (plan, (version, proof)) in Vec::from_iter(known) {
-            self.plans.entry(plan).or_default().proofs.insert(version, proof);
+            if let Some(history) = self.plans.get_mut(&plan) {
+                history.proofs.insert(version, proof);
+            }
         }
     }
 

@@ -20,8 +20,15 @@ impl State {
         plan: &Plan,
         source: &str,
     ) -> Reply {
+        let reply = self.replace_plan(at, request, plan, source);
+        self.empty_deleted_plans();
+        reply
+    }
+
+    /// The part of a registration that concerns only this plan and its parents.
+    pub(crate) fn replace_plan(&mut self, at: Moment, request: &Request, plan: &Plan, source: &str) -> Reply {
         let (version, unchanged) = self.store_plan(at, request, plan, source);
-        self.delete_old_versions(|name| name == plan.name);
+        self.delete_old_versions([&plan.name]);
         if !unchanged && self.rules().plays_readiness() {
             self.forget_checks_of_parents([plan.name.clone()].into());
         }
@@ -39,17 +46,19 @@ impl State {
         plan: &Plan,
         source: &str,
     ) -> (u32, bool) {
-        let history = self.plans.entry(plan.name.clone()).or_default();
-        let newest = history.version(None);
+        let count = self.plans.get(&plan.name).map_or(0, |history| history.versions.len() as u32);
+        let newest = self.newest_version(&plan.name);
         let unchanged = newest.is_some_and(|newest| newest.source == source && newest.plan == *plan);
         if !unchanged {
-            let version = history.versions.len() as u32 + 1;
-            let kept =
-                PlanVersion::new(version, plan.clone(), source.to_owned(), at, request.operator.clone());
-            history.versions.push(Arc::new(kept));
-            history.deleted_ms = None;
+            self.plans.add(PlanVersion::new(
+                count + 1,
+                plan.clone(),
+                source.to_owned(),
+                at,
+                request.operator.clone(),
+            ));
         }
-        (history.versions.len() as u32, unchanged)
+        (count + u32::from(!unchanged), unchanged)
     }
 
     /// The internal plan with the `finally` steps of this one.
@@ -77,16 +86,18 @@ impl State {
 
     /// The plans whose newest version runs this one, also in `finally`.
     pub(super) fn parents_of(&self, child: &str) -> impl Iterator<Item = &String> {
-        let newest = self.plans.values().filter_map(|history| history.version(None));
-        newest.filter(move |one| one.children.iter().any(|own| own == child)).map(|one| &one.plan.name)
+        self.plans
+            .linked()
+            .filter(move |one| one.children.iter().any(|own| own == child))
+            .map(|one| &one.plan.name)
     }
 
     /// The plans that run one of these, at any depth.
     pub(crate) fn ancestors_of(&self, mut children: BTreeSet<String>) -> BTreeSet<String> {
         let mut found = BTreeSet::new();
         while !children.is_empty() {
-            let newest = self.plans.values().filter_map(|history| history.version(None));
-            let parents = newest.filter(|one| one.children.iter().any(|child| children.contains(child)));
+            let parents =
+                self.plans.linked().filter(|one| one.children.iter().any(|child| children.contains(child)));
             children =
                 parents.map(|one| one.plan.name.clone()).filter(|name| found.insert(name.clone())).collect();
         }
@@ -95,10 +106,15 @@ impl State {
 
     /// A run uses the newest versions of its child plans, so earlier checks of its readiness say nothing any more.
     pub(crate) fn forget_checks_of_parents(&mut self, children: BTreeSet<String>) {
-        let parents = self.ancestors_of(children);
-        self.readiness.results.retain(|key, result| {
-            !key.strip_suffix(&result.flags).is_some_and(|plan| parents.contains(plan))
-        });
+        for plan in self.ancestors_of(children) {
+            self.forget_checks(&plan);
+        }
+    }
+
+    pub(super) fn forget_checks(&mut self, plan: &str) {
+        let keys = plan.to_owned()..format!("{plan}{}", char::MAX);
+        let results = &mut self.readiness.results;
+        results.extract_if(keys, |key, result| key.strip_suffix(&result.flags) == Some(plan)).for_each(drop);
     }
 }
 

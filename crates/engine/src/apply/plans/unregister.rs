@@ -37,7 +37,7 @@ impl State {
         for plan in leftovers.into_iter().chain([name.to_owned(), PlanKind::Finally.plan(name)]) {
             self.mark_deleted(at.stamp.time_ms, &plan);
         }
-        self.delete_old_versions(|plan| plan == name);
+        self.empty_deleted_plans();
         Ok(Answer::Done)
     }
 
@@ -47,9 +47,7 @@ impl State {
         history.deleted_ms = Some(now_ms);
         history.proofs.clear();
         self.sets.remove(&DocumentKind::Plan.id(plan));
-        let keys = plan.to_owned()..format!("{plan}{}", char::MAX);
-        let results = &mut self.readiness.results;
-        results.extract_if(keys, |key, result| key.strip_suffix(&result.flags) == Some(plan)).for_each(drop);
+        self.forget_checks(plan);
         if let Some(successes) = self.readiness.plans.get_mut(plan) {
             (successes.run, successes.drill) = (None, None);
         }
