@@ -55,8 +55,8 @@ impl Observed for Observation {
             let help = "Free space on the disk of this agent's data";
             metrics.push(Metric::gauge("disk_free_bytes", help, bytes as f64));
         }
-        let own = self.credentials.as_ref().and_then(Credentials::own);
-        metrics.extend(own.map(|own| Metric::certificate_expiry(own.ends_s)));
+        metrics
+            .extend(self.credentials.as_ref().and_then(Credentials::ends_s).map(Metric::certificate_expiry));
         metrics.extend(host_pressure());
         metrics
     }

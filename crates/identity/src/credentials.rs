@@ -13,6 +13,8 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::ClientCertVerifier;
 use rustls::{CipherSuite, ClientConfig, ConfigBuilder, RootCertStore, ServerConfig, version};
+use time::OffsetDateTime;
+use x509_parser::prelude::{FromDer as _, X509Certificate};
 
 use crate::Error;
 use crate::authority::{CertifiedKey, is_request_of, server_name};
@@ -25,6 +27,8 @@ const PROTOCOLS: [&[u8]; 2] = [b"h2", b"http/1.1"];
 /// How many tickets are kept for each coordinator.
 const MAX_SESSION_TICKETS: usize = 8;
 
+const AUTHORITY_NOTICE_S: i64 = 180 * 86_400;
+
 /// The certificate of this process, and the root that it trusts.
 #[derive(Clone)]
 pub struct Credentials(Arc<Mutex<LoadedCredentials>>);
@@ -34,6 +38,7 @@ struct LoadedCredentials {
     modification_times: [Option<SystemTime>; 3],
     /// `None` for someone who has no certificate yet.
     own: Option<VerifiedIdentity>,
+    authority_ends_s: Option<i64>,
     client: Arc<ClientConfig>,
     /// One client configuration per coordinator, each with its own session tickets, because all coordinators share one
     /// server name.
@@ -79,6 +84,7 @@ impl Credentials {
             folder: Folder::at(""),
             modification_times: [None; 3],
             own: None,
+            authority_ends_s: None,
             client: Arc::new(client),
             clients: HashMap::new(),
             server: None,
@@ -89,6 +95,22 @@ impl Credentials {
     /// The identity of this process.
     pub fn own(&self) -> Option<VerifiedIdentity> {
         self.with_current(|loaded| loaded.own.clone())
+    }
+
+    /// When others stop accepting this process, in Unix seconds. Its issuer or the root may expire before its own certificate.
+    pub fn ends_s(&self) -> Option<i64> {
+        self.with_current(|loaded| {
+            loaded.own.iter().map(|own| own.ends_s).chain(loaded.authority_ends_s).min()
+        })
+    }
+
+    /// A warning if its issuer or the root expires soon, because nothing renews those.
+    pub fn authority_warning(&self, now_s: i64) -> Option<String> {
+        let ends_s = self.with_current(|loaded| loaded.authority_ends_s)?;
+        let date = OffsetDateTime::from_unix_timestamp(ends_s).ok()?.date();
+        (ends_s - now_s < AUTHORITY_NOTICE_S).then(|| {
+            format!("the certificates that sign all others expire on {date}, and the cluster stops then; replace all certificates, beginning with `baton cert init`")
+        })
     }
 
     /// The folder.
@@ -205,6 +227,10 @@ pub(crate) fn verifier(roots: RootCertStore) -> Result<Arc<dyn ClientCertVerifie
         .map_err(unusable_error)
 }
 
+fn ends_s(certificate: &CertificateDer<'_>) -> Option<i64> {
+    Some(X509Certificate::from_der(certificate).ok()?.1.validity().not_after.timestamp())
+}
+
 fn load(folder: Folder) -> Result<LoadedCredentials, Error> {
     // Read before the files, so that a file that changes meanwhile is loaded again.
     let modification_times = folder.modification_times();
@@ -216,6 +242,8 @@ fn load(folder: Folder) -> Result<LoadedCredentials, Error> {
     let first =
         chain.first().ok_or_else(|| unusable_error(format!("there is no certificate in {CERTIFICATE}")))?;
     let own = VerifiedIdentity::read(first)?;
+    let last_root_s = parse_chain(ROOT, &folder.read(ROOT)?)?.iter().filter_map(ends_s).max();
+    let authority_ends_s = chain.iter().skip(1).filter_map(ends_s).chain(last_root_s).min();
     let key = || {
         PrivateKeyDer::from_pem_slice(folder.read(KEY)?.as_bytes())
             .map_err(|error| damaged_error(KEY, &error))
@@ -238,6 +266,7 @@ fn load(folder: Folder) -> Result<LoadedCredentials, Error> {
         folder,
         modification_times,
         own: Some(own),
+        authority_ends_s,
         client: Arc::new(client),
         clients: HashMap::new(),
         server: Some(Arc::new(server)),
@@ -295,6 +324,16 @@ mod tests {
         let (_other, elsewhere) = folder(&agent, 0);
         let request = create_request_for_key(&elsewhere.key).unwrap();
         credentials.verify_expired(&elsewhere.certificates, &request).unwrap_err();
+    }
+
+    #[test]
+    fn a_certificate_ends_with_its_issuer_which_is_announced_half_a_year_before() {
+        let [short, long] = [90, 4000].map(|days| folder(&Name::Person("ana".into()), days).0);
+        let (short, long) = (open(&short), open(&long));
+        let made_s = long.own().unwrap().made_s;
+        assert_eq!([&short, &long].map(|one| (one.ends_s().unwrap() - made_s + 3600) / 86_400), [90, 1825]);
+        let warned = [1640, 1650].map(|days| short.authority_warning(made_s + days * 86_400).is_some());
+        assert_eq!(warned, [false, true]);
     }
 
     #[test]

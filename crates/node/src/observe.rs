@@ -17,7 +17,6 @@ use baton_identity::credentials::Credentials;
 use baton_observe::{Check, Metric, Observed, Sample};
 use baton_plan::plan::Plan;
 
-use crate::blocking::in_place;
 use crate::clock::wall_ms;
 use crate::leader::canaries::Latency;
 use crate::leader::term::CurrentTerm;
@@ -132,13 +131,13 @@ impl Observed for Observation {
             let help = "Free space on the disk of this coordinator's data";
             metrics.push(Metric::gauge("disk_free_bytes", help, count(bytes)));
         }
-        let own = self.credentials.as_ref().and_then(Credentials::own);
-        metrics.extend(own.map(|own| Metric::certificate_expiry(own.ends_s)));
+        metrics
+            .extend(self.credentials.as_ref().and_then(Credentials::ends_s).map(Metric::certificate_expiry));
         // A coordinator that has fallen behind omits these, because stale values would hide what has happened since.
         if self.cluster.cannot_write().is_none() && self.cluster.has_majority() {
             metrics.extend(self.cluster.read(state_metrics));
             metrics.extend(self.cluster.read(copy_metrics));
-            metrics.extend(in_place(|| self.cluster.read(service_metrics)));
+            metrics.extend(self.cluster.read_copy(service_metrics));
             metrics.push(self.undelivered_metric());
             let term = self.current.borrow().clone();
             let latencies = term.map(|term| term.canaries.latencies(term.clock.now())).unwrap_or_default();

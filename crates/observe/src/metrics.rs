@@ -54,7 +54,7 @@ impl Metric {
     /// When the certificate of a coordinator or an agent expires.
     #[expect(clippy::cast_precision_loss, reason = "Prometheus keeps numbers as floating-point numbers")]
     pub fn certificate_expiry(unix_s: i64) -> Metric {
-        let help = "When the certificate of this process expires, Unix seconds";
+        let help = "When the certificate of this process, its issuer or the root expires, Unix seconds";
         Metric::gauge("certificate_expiry_timestamp_seconds", help, unix_s as f64)
     }
 

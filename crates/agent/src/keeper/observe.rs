@@ -37,8 +37,8 @@ impl Observed for Shared {
                 |side| Some(side.left_ms()? as f64 / 1000.0),
             ),
         ];
-        let own = self.credentials.as_ref().and_then(Credentials::own);
-        metrics.extend(own.map(|own| Metric::certificate_expiry(own.ends_s)));
+        metrics
+            .extend(self.credentials.as_ref().and_then(Credentials::ends_s).map(Metric::certificate_expiry));
         metrics
     }
 

@@ -45,6 +45,9 @@ impl OperatorService {
             state.reconciliation.question()
         });
         status.warnings.extend(question);
+        status
+            .warnings
+            .extend(self.credentials.as_ref().and_then(|own| own.authority_warning(wall_ms() / 1000)));
         status.warnings.extend(view::drain_warnings(&status.agents));
         status.answered_by = self.config.id;
         Ok(status)
