@@ -94,7 +94,7 @@ struct BenchArgs {
     #[arg(long, value_name = "N,…", value_delimiter = ',', default_value = "20,200,1000", value_parser = at_least_one)]
     services: Vec<usize>,
     /// Managed services of the part `region`
-    #[arg(long, value_name = "N,…", value_delimiter = ',', default_value = "100,1000", value_parser = at_least_one)]
+    #[arg(long, value_name = "N,…", value_delimiter = ',', default_value = "250,1000,2500", value_parser = at_least_one)]
     managed_services: Vec<usize>,
     /// Seconds between two calls of their `status`
     #[arg(long, value_name = "SECONDS,…", value_delimiter = ',', default_value = "10,2")]

@@ -28,7 +28,7 @@ pub(crate) mod questions;
 pub(crate) mod readiness;
 mod remains;
 mod rescue;
-mod room;
+pub(crate) mod room;
 mod routes;
 mod schedule;
 mod sentinels;

@@ -102,6 +102,17 @@ pub fn is_automation(source: &str) -> bool {
     matches!(kind, Ok(Some(kind)) if Kind::AUTOMATIONS.contains(&kind))
 }
 
+/// The name of the managed service that a file seems to describe. This is much quicker than a check.
+pub fn managed_service_name(source: &str) -> Option<String> {
+    let name = || {
+        let document =
+            document::parse(source).ok().filter(|document| header::kind(document) == Kind::Service)?;
+        document.child_node("spec")?.child_node("sides")?;
+        Some(document.child_node("metadata")?.child_node("name")?.text()?.to_owned())
+    };
+    with_large_stack(name).ok()?
+}
+
 /// Reads a trigger, a notification, a drill, a dataset or a service. A notification can use the step templates in the catalogue.
 ///
 /// # Errors

@@ -86,7 +86,7 @@ pub use automation::Automation;
 pub use catalogue::{builtin, builtin_source};
 pub use check::{
     Checked, CheckedDocument, check, check_automation, check_automation_bytes, check_bytes, check_document,
-    check_document_bytes, is_automation,
+    check_document_bytes, is_automation, managed_service_name,
 };
 pub use check_report::{CheckReport, CheckedFile, InFile};
 pub use diff::{Change, diff};

@@ -1,10 +1,11 @@
-//! Many managed services with data: their cost at rest, and the loss of their region together with the leader.
+//! Many managed services with data: their set-up, their cost at rest, and the loss of their region together with the leader.
 
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use anyhow::ensure;
-use baton_client::Client;
-use futures::{StreamExt as _, TryStreamExt as _, stream};
+use baton_client::{ApplyOptions, Client};
+
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::json;
 use tokio::time::sleep;
@@ -21,6 +22,8 @@ use crate::requests::origin;
 
 /// The services and the seconds between two calls of `status` for which the targets are set.
 const REFERENCE: (usize, u64) = (1000, 10);
+/// The most that Baton takes.
+const SERVICES_PER_APPLY: usize = 250;
 /// Baton asks `status` more often for this long after a change.
 const SETTLE_TIME: Duration = Duration::from_secs(10);
 const REST_TIME: Duration = Duration::from_secs(20);
@@ -54,16 +57,15 @@ async fn play(
     client.prefer_leader(Some(REGIONS[0]), &origin()).await?;
     let start = |region: usize| fleet.start(region, bench.services_per_host, &servers);
     let (east, _west) = (start(0)?, start(1)?);
-    let registrations = stream::iter(0..count).map(|number| register(&client, bench, number, every_s));
-    registrations.buffer_unordered(4).try_collect::<()>().await?;
-    wait_until_protected(&client).await?;
-    sleep(SETTLE_TIME).await;
 
     let mut add = |what: &str, unit: &'static str, (value, limit): (f64, f64), note: String| {
         let row =
             Row::new(format!("{count} managed services, every {every_s} s: {what}"), unit, value).note(note);
         report.add(if round == REFERENCE { row.target(Target::Within(limit)) } else { row });
     };
+    let (seconds, note) = measure_setup(&client, bench, round, &fleet).await?;
+    add("set-up", "s", (seconds, 60.0), note);
+    sleep(SETTLE_TIME).await;
     let (percent, note) = measure_rest(&client, &coordinators, &fleet).await?;
     add("coordinators at rest, of one core", "%", (percent, 100.0 / 3.0), note);
 
@@ -76,6 +78,33 @@ async fn play(
     let memory = coordinators.iter().map(|one| resident_bytes(one.process.0.id())).max().unwrap_or(0);
     add("all leave a lost region", "s", (seconds, 30.0), format!("{} MiB", memory >> 20));
     Ok(())
+}
+
+/// The seconds from the first `apply` until all services have their leases. The earlier services must keep theirs meanwhile.
+async fn measure_setup(
+    client: &Client,
+    bench: &BenchArgs,
+    (count, every_s): (usize, u64),
+    fleet: &SharedFleet,
+) -> anyhow::Result<(f64, String)> {
+    wait_until_protected(client).await?;
+    let (term, began, mut parts) = (client.cluster_status().await?.term, Instant::now(), Vec::new());
+    for first in (0..count).step_by(SERVICES_PER_APPLY) {
+        let numbers = first..count.min(first + SERVICES_PER_APPLY);
+        let files = BTreeMap::from_iter(
+            numbers.map(|number| (format!("s{number}.yaml"), file(bench, number, every_s))),
+        );
+        let sent = Instant::now();
+        client.apply(&files, &ApplyOptions::default(), &origin()).await?;
+        parts.push(format!("{:.1}", sent.elapsed().as_secs_f64()));
+    }
+    wait_until_protected(client).await?;
+    let (seconds, elections) = (began.elapsed().as_secs_f64(), client.cluster_status().await?.term - term);
+    let (parts, unrenewed_ms) = (parts.join(" + "), fleet.lock().unrenewed_ms);
+    Ok((
+        seconds,
+        format!("`apply` took {parts} s; {elections} elections; renewals at most {unrenewed_ms} ms apart"),
+    ))
 }
 
 /// The percent of one core that the coordinators take, and what they do meanwhile.
@@ -101,7 +130,7 @@ async fn measure_rest(
     Ok((seconds / span * 100.0, note))
 }
 
-async fn register(client: &Client, bench: &BenchArgs, number: usize, every_s: u64) -> anyhow::Result<()> {
+fn file(bench: &BenchArgs, number: usize, every_s: u64) -> String {
     let side = |region: usize| {
         let agent = agent_of(region, number - number % bench.services_per_host);
         json!({"region": REGIONS[region], "agent": agent, "host": format!("10.{region}.0.1")})
@@ -111,8 +140,7 @@ async fn register(client: &Client, bench: &BenchArgs, number: usize, every_s: u6
         "needs": Vec::from_iter(need_of(number).map(|need| format!("s{need}"))),
         "commands": {"status": "status", "promote": "promote", "start": "start", "stop": "stop", "follow": "follow"},
     });
-    let file = document("Service", &format!("s{number}"), &spec);
-    Ok(client.register_automation("service", &file, &origin()).await.map(drop)?)
+    document("Service", &format!("s{number}"), &spec)
 }
 
 /// East must lead, and all leases must be able to run out.
@@ -126,6 +154,6 @@ async fn wait_until_protected(client: &Client) -> anyhow::Result<()> {
             return Ok(());
         }
         ensure!(began.elapsed() < TIMEOUT, "the services do not settle: {:?}", late.map(|one| one.problems));
-        sleep(SETTLE_TIME / 4).await;
+        sleep(SETTLE_TIME / 10).await;
     }
 }

@@ -235,6 +235,22 @@ fn each_change_needs_its_role() {
 }
 
 #[test]
+fn too_many_managed_services_are_refused_and_change_nothing() {
+    let cluster = cluster_with_shop();
+    let spec = "{sides: [{region: east, agent: e1}], commands: {status: a, start: a, stop: a}}";
+    let write_services = |numbers: std::ops::Range<usize>| {
+        numbers.for_each(|number| drop(write(&cluster, "Service", &format!("s{number}"), spec)));
+    };
+    write_services(0..251);
+    assert!(apply(&cluster, &[]).stderr.contains("more than 250 managed services; apply them in parts"));
+    write_services(251..2501);
+    assert!(apply(&cluster, &[]).stderr.contains("2501 managed services, and 2500 is the most"));
+    assert_eq!(cluster.baton(&["service", "list", "-o", "name"]).stdout, "shop\n");
+    (250..2501).for_each(|number| remove(&cluster, &format!("s{number}")));
+    assert!(apply(&cluster, &["--dry-run"]).stdout.contains("Service s249"));
+}
+
+#[test]
 fn a_leader_that_dies_during_an_apply_leaves_all_documents_or_none() {
     let mut cluster = Cluster::start(&[], "");
     for number in 0..1000 {

@@ -1,5 +1,6 @@
-//! Refuses requests that would let the state outgrow a snapshot. A coordinator that cannot write its snapshot ends.
+//! Refuses requests that would let the state outgrow a snapshot, or the leader's time. A coordinator that cannot write its snapshot ends.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use baton_engine::command::Request;
@@ -18,6 +19,8 @@ const MAX_BYTES_FOR_FILES: usize = 144 << 20;
 const MAX_BYTES_FOR_RUNS: usize = 176 << 20;
 /// No run starts while the active ones have this many steps. Each takes about 1 KiB of memory, and far less in a snapshot.
 const MAX_ACTIVE_STEPS: usize = 400_000;
+/// The leader looks at each managed service several times a second, and renews its lease.
+const MAX_MANAGED_SERVICES: usize = 2500;
 /// A request of this size gets a new measurement, and the next request waits until it is applied.
 const MIN_LARGE_BYTES: usize = 1 << 20;
 /// A measurement counts for this many times as long as it took.
@@ -78,6 +81,23 @@ impl Room {
         estimate.bytes += bytes;
         Ok(is_large.then_some(estimate))
     }
+}
+
+/// Requires room for the managed services in these files, before anything checks them. A cluster that has too many keeps them.
+pub(crate) fn require_room_for_services<'a>(
+    state: &State,
+    sources: impl IntoIterator<Item = &'a String>,
+) -> Result<(), Rejection> {
+    let names = sources.into_iter().filter_map(|source| baton_plan::managed_service_name(source));
+    let added = BTreeSet::from_iter(names.filter(|name| state.managed(name, state.stamp).is_none())).len();
+    let total = added + state.automations.services().filter(|service| service.managed.is_some()).count();
+    if added == 0 || total <= MAX_MANAGED_SERVICES {
+        return Ok(());
+    }
+    Err(Rejection::Refused(format!(
+        "the cluster would have {total} managed services, and {MAX_MANAGED_SERVICES} is the most; nothing was done: \
+         delete services first, or give these to another cluster"
+    )))
 }
 
 /// Up to which size of the state a command is accepted, and what to do beyond it. Decisions are always accepted,

@@ -22,6 +22,7 @@ use super::{Handled, OperatorService, without_roles};
 use crate::access::claims::is_reserved;
 use crate::blocking::in_place;
 use crate::grpc::convert;
+use crate::leader::room::require_room_for_services;
 
 impl OperatorService {
     pub(super) async fn handle_apply(
@@ -43,6 +44,7 @@ impl OperatorService {
         if !request.dry_run && state.has_applied(&request.request_id, &digest) {
             return Ok(ApplyResponse { repeated: true, revision, ..ApplyResponse::default() });
         }
+        in_place(|| require_room_for_services(&state, files.values())).map_err(convert::rejected)?;
         let (changes, mut response) = in_place(|| self.prepare(&state, &request, caller))?;
         let is_needed = !request.dry_run && !changes.changed_ids().is_empty();
         let mut automations = Vec::new();

@@ -29,10 +29,10 @@ use tonic::Status;
 use super::plans::check;
 use super::{Handled, OperatorService, format_regions, known_regions, unexpected, without_roles};
 use crate::access::claims;
-use crate::blocking::in_place_if;
 use crate::checksum::Checksum;
 use crate::grpc::catalogue::TemplateCatalogue;
-use crate::grpc::view;
+use crate::grpc::{convert, view};
+use crate::leader::room::require_room_for_services;
 
 /// The label with the plans that a signal may start, separated by commas.
 const SCOPE_LABEL: &str = "baton.plans";
@@ -93,6 +93,7 @@ impl OperatorService {
         self.require_author(caller, &automation)?;
         self.require_author_of_moves(caller, &automation)?;
         self.require_author_of_registered(caller, found, &automation.about().name)?;
+        self.cluster.read(|state| require_room_for_services(state, [&source])).map_err(convert::rejected)?;
         self.require_fit_hosts(&[&automation]).await?;
         let request = without_roles(request_id, operator);
         let id = DocumentKind::from(found).id(&automation.about().name);
@@ -122,9 +123,8 @@ impl OperatorService {
         let kind = parse_kind(&request.kind)?;
         let name = (!request.name.is_empty()).then_some(request.name.as_str());
         let revision = self.revision(request.stale).await?;
-        let mut answer = in_place_if(name.is_none(), || {
-            self.cluster.read(|state| view::automations(state, kind, name, revision))
-        });
+        let view = |state: &State| view::automations(state, kind, name, revision);
+        let mut answer = if name.is_some() { self.cluster.read(view) } else { self.cluster.read_copy(view) };
         let machine = self.cluster.machine();
         for firing in answer.automations.iter_mut().flat_map(|automation| &mut automation.firings) {
             let status = machine.read(|state| state.runs.get(&firing.run).map(|run| run.status));

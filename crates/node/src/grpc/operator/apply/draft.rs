@@ -9,7 +9,7 @@ use baton_engine::{Rejection, State};
 use baton_plan::FilePart;
 use baton_plan::problem;
 use baton_plan::size::{self, MAX_PLAN_BYTES};
-use baton_plan::{Checked, CheckedDocument, Problem};
+use baton_plan::{Automation, Checked, CheckedDocument, Problem};
 use tonic::Status;
 
 use crate::grpc::catalogue::TemplateCatalogue;
@@ -18,6 +18,8 @@ use crate::grpc::operator::drivers::usable_form;
 
 /// A refusal travels in a header, where a byte can become three.
 const MAX_REFUSAL_BYTES: usize = 4000;
+/// An apply is one entry of the log. With more of them, it would keep the members busy for longer than an election timeout.
+const MAX_CHANGED_SERVICES: usize = 250;
 
 /// What an apply would change, and its answer.
 pub(super) struct Draft<'a> {
@@ -26,6 +28,7 @@ pub(super) struct Draft<'a> {
     old_agents: &'a [String],
     files: BTreeMap<DocumentId, &'a str>,
     stored_bytes: usize,
+    stored_services: usize,
     pub(super) changes: ChangeSet,
     pub(super) response: ApplyResponse,
 }
@@ -38,7 +41,16 @@ impl<'a> Draft<'a> {
     ) -> Result<Self, Status> {
         let changes = ChangeSet { set: request.set.clone(), ..ChangeSet::default() };
         let (files, response) = Default::default();
-        let mut draft = Draft { state, request, old_agents, files, stored_bytes: 0, changes, response };
+        let mut draft = Draft {
+            state,
+            request,
+            old_agents,
+            files,
+            stored_bytes: 0,
+            stored_services: 0,
+            changes,
+            response,
+        };
         let (templates, others): (Vec<_>, Vec<_>) =
             request.files.iter().partition(|(_, source)| is_template(source));
         draft.add_files(&templates, &TemplateCatalogue::of(state))?;
@@ -128,6 +140,12 @@ impl<'a> Draft<'a> {
                 size::format(MAX_PLAN_BYTES)
             )));
         }
+        self.stored_services += usize::from(is_managed(&document));
+        if self.stored_services > MAX_CHANGED_SERVICES {
+            return Err(Status::invalid_argument(format!(
+                "nothing was applied, because these files create or change more than {MAX_CHANGED_SERVICES} managed services; apply them in parts"
+            )));
+        }
         self.report(&id, if is_new { Change::Created } else { Change::Changed });
         self.response.warnings.extend(warnings.iter().map(|text| format!("{file}: {text}")));
         self.changes.stored.push((document, source.to_owned()));
@@ -205,6 +223,10 @@ fn format_refusal(paragraphs: impl IntoIterator<Item = String>) -> String {
         text += &paragraph;
     }
     text.trim_end().to_owned()
+}
+
+fn is_managed(document: &Document) -> bool {
+    matches!(document, Document::Automation(one) if matches!(&**one, Automation::Service(service) if service.managed.is_some()))
 }
 
 fn is_template(source: &str) -> bool {
