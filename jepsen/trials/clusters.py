@@ -153,6 +153,34 @@ def cut_region(shop: Clusters) -> None:
     assert ways_to_follow(shop) == ["rewind"] * 2
 
 
+@trial(FAR._replace(members=(1, 1), shared={}))
+def hanging_leader(shop: Clusters) -> None:
+    """Patroni's default timeouts exceed the RPO, and no other member could take over."""
+    begin(shop)
+    fail_over(shop, lambda _: run("pkill", "-STOP", "--ns", shop.world.pids("east-a")[0], "--nslist", "net", "-x", "postgres"))
+    come_back(shop)
+
+
+@trial(Setup(members=(2, 1)))
+def resumed_during_a_copy(shop: Clusters) -> None:
+    """Patroni must not turn a half-copied member into a side that Baton prefers to the primary."""
+    begin(shop, **{"with": {"copy-rate": "4MB"}})
+    fail_over(shop, shop.lose)
+    for host in shop.hosts["east"]:
+        shutil.rmtree(shop.servers[host].data)
+        make_folder(shop.servers[host].data)
+    shop.repair()
+    since = time.monotonic()
+    for host in shop.hosts["east"]:
+        wait_for(f"the copy on {host}", lambda: run("pgrep", "--ns", shop.world.pids(host)[0], "--nslist", "net", "-x", "pg_basebackup"))
+        shop.configure("east", {"pause": None})
+    # The first `start` may wait two minutes for a leader in vain.
+    wait_for("a complete way back", lambda: shop.steps("start"), 400, interval_s=2)
+    shop.await_whole()
+    shop.require_same_rows()
+    assert shop.primary() == "west" and not find_lost(shop.writes(since), shop.servers["west-a"])
+
+
 @trial()
 def equal_timelines(shop: Clusters) -> None:
     """The cut region elects a leader, and takes the same timeline as the other. Patroni would skip the rewind."""

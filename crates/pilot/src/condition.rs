@@ -167,10 +167,16 @@ impl<'a> Facts<'a> {
             || service.lost_actor(primary).is_some() && is_stopped()
     }
 
-    /// Whether the side of the primary may still get another leader by itself.
+    /// Whether the side of the primary may still get another leader by itself. Nothing replaces an only member that hangs.
     pub(crate) fn is_healing(&self) -> bool {
         let is_demoted = matches!(self.service.role(self.primary), Some(Role::Stopped | Role::Standby));
-        self.service.file.has_members() && !self.is_overdue() && !is_demoted && !self.has_lost_data()
+        let is_stuck =
+            self.condition.is_hopeless() && self.service.file.servers_in(self.primary).count() == 1;
+        self.service.file.has_members()
+            && !self.is_overdue()
+            && !is_demoted
+            && !is_stuck
+            && !self.has_lost_data()
     }
 
     /// For how long the primary has not been known to serve.

@@ -26,13 +26,7 @@ pub(super) fn stop(side: &Side) -> Result<Outputs> {
     if side.values.stops_for_rescue() {
         return launcher.halt().map(|()| Outputs::new());
     }
-    // A server that continued later would commit what its clients had sent before the fence.
-    let socket = server.as_ref().and_then(|file| file.socket.as_ref()).filter(|_| !side.values.is_planned());
-    if socket
-        .is_some_and(|socket| Session::open(side, socket).is_err_and(|error| error.kind == NoLogin::Silent))
-    {
-        side.kill()?;
-    }
+    kill_if_hanging(side)?;
     launcher.shut_down_keeping_log(if side.values.is_planned() {
         Duration::MAX
     } else {
@@ -48,6 +42,17 @@ pub(super) fn stop(side: &Side) -> Result<Outputs> {
         ("final_lineage", describe(|control| format!("{}/{}", control.system, control.timeline))),
         ("was_down", server.is_none().to_string()),
     ])
+}
+
+/// A server that continued later would commit what its clients had sent before the fence.
+pub(super) fn kill_if_hanging(side: &Side) -> Result<()> {
+    let socket = side.server()?.and_then(|file| file.socket).filter(|_| !side.values.is_planned());
+    if socket
+        .is_some_and(|socket| Session::open(side, &socket).is_err_and(|error| error.kind == NoLogin::Silent))
+    {
+        side.kill()?;
+    }
+    Ok(())
 }
 
 /// The target of an earlier restore would promote a standby, or end its replay.

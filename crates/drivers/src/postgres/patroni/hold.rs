@@ -113,6 +113,8 @@ pub(super) fn stop(side: &Side) -> Result<Outputs> {
     if side.values.is_planned() {
         require_leader(side)?;
     }
+    // Patroni hangs with its server.
+    stop::kill_if_hanging(side)?;
     hold(side, &Api::local(side)?, false)?;
     stop::stop(side)
 }
