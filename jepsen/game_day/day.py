@@ -4,7 +4,7 @@ import os
 import shutil
 import time
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import nullcontext, suppress
+from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
 
@@ -48,9 +48,7 @@ def play(desk: Desk, events: Schedule) -> Iterator[Outcome]:
     for event, act in events:
         print(f"{began - start:.0f} s, at {began:.0f}: {event.name}")
         primaries, timeline = desk.primaries(), desk.timeline()
-        if not event.keeps_cluster:
-            known_runs.clear()
-        with desk.step_in_flight() if event.keeps_cluster else nullcontext():
+        with desk.step_in_flight():
             act()
         desk.await_health()
         desk.await_orders()
@@ -74,7 +72,7 @@ def play(desk: Desk, events: Schedule) -> Iterator[Outcome]:
             lost,
             promotions=list(read_promotions(desk, (run for name, run in runs.items() if name not in known_runs))),
             new_timelines=desk.timeline() - timeline,
-            receipts={store: read_receipts(desk, store, span) for store in STORES},
+            receipts={store: read_receipts(desk, store, span) for store in STORES if store in desk.services()},
             pages=[page for page in desk.pages(began) if page["at"] < span.ended],
             ledger=desk.north.read(LEDGER).splitlines(),
             load=os.getloadavg()[0],
@@ -90,7 +88,7 @@ def save_logs(desk: Desk, out: Path) -> None:
         for file in (*logs.glob("*.jsonl"), *logs.glob("postgresql/*.log"), *logs.glob("redis/*.log")):
             shutil.copy(file, out / f"{host.name}-{file.name}")
     with open(out / "baton.log", "w") as log, suppress(Failure):
-        views = ["cluster status", *(f"service show {name}" for name in (*STORES, "web")), "run list --limit 1000"]
+        views = ["cluster status", *(f"service show {name}" for name in desk.services()), "run list --limit 1000"]
         for name, one in desk.runs().items():
             if one["status"] != "succeeded":
                 views.append(f"run show {name}")

@@ -6,13 +6,14 @@ from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from game_day.verdict import STORES, Write
+from game_day.verdict import Write
 from lab.host import Host
 from lab.manual import PASSWORD, Administrator
 from lab.system import Failure, Json, wait_for
 
 LEDGER = "/var/lib/baton-agent/ledger"
-RECOVERY_S = 240
+PORTS = {"db": 5432, "stock": 5433}
+RECOVERY_S = 300
 RECORDS: dict[tuple[str, str], list[Json]] = defaultdict(list)
 OFFSETS: dict[tuple[str, str], int] = defaultdict(int)
 
@@ -24,11 +25,10 @@ class Desk(Administrator):
         self.sides = east, west
         self.kills: list[float] = []
         self.may_discard = False
-        self.has_joined = False
 
     def baton(self, words: str) -> str:
         """Root needs no certificate of its own on a host that has joined."""
-        return self.north.do(f"baton {words}") if self.has_joined else super().baton(words)
+        return self.north.do(f"baton {words}")
 
     def host(self, region: str) -> Host:
         return next(host for host in self.hosts if host.name == region)
@@ -51,12 +51,15 @@ class Desk(Administrator):
 
     def stored(self, store: str) -> set[str]:
         host = self.host(self.primaries()[store])
-        return set((sql(host, "TABLE orders") if store == "db" else ask_redis(host, "SMEMBERS orders")).split())
+        return set((ask_redis(host, "SMEMBERS orders") if store == "cache" else sql(host, "TABLE orders", store)).split())
 
     def timeline(self) -> int:
         """PostgreSQL begins a timeline with each promotion."""
         query = "SELECT substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8)"
         return int(sql(self.host(self.primaries()["db"]), query), 16)
+
+    def services(self) -> dict[str, Json]:
+        return {one["name"]: one for one in self.ask("status")["services"]}
 
     def runs(self) -> dict[str, Json]:
         return {run["run"]: run for run in self.ask("run list --limit 5000")["runs"]}
@@ -83,12 +86,12 @@ class Desk(Administrator):
         wait_for("all coordinators", is_complete)
 
     def await_health(self) -> None:
-        """Waits until the stores could fail over again. Nobody answers a question meanwhile, unless `may_discard` is set."""
+        """Waits until all services could fail over again. Nobody answers a question meanwhile, unless `may_discard` is set."""
 
         def is_well() -> bool:
-            services = {one["name"]: one for one in self.ask("status")["services"]}
+            services = self.services()
             # The warning after three failovers lasts for ten minutes.
-            problems = [problem for store in STORES for problem in services[store]["problems"] if not problem["next"].startswith("baton run list")]
+            problems = [problem for one in services.values() for problem in one["problems"] if not problem["next"].startswith("baton run list")]
             for problem in problems:
                 if self.may_discard and problem["next"].startswith("baton service discard"):
                     print(f"  a person was needed: {problem['what']}")
@@ -104,12 +107,12 @@ class Desk(Administrator):
         wait_for(f"baton {words}", lambda: self.baton(words) or True)
 
     def await_orders(self) -> None:
-        """Waits for twenty new orders in a row that the same sides take."""
+        """Waits for ten new orders in a row that the same sides take."""
         since = time.monotonic()
 
         def is_steady() -> bool:
-            last = self.orders(since)[-20:]
-            return len(last) == 20 and all(order.sent > since and not order.error and order.sides == last[0].sides for order in last)
+            last = self.orders(since)[-10:]
+            return len(last) == 10 and all(order.sent > since and not order.error and order.sides == last[0].sides for order in last)
 
         wait_for("orders", is_steady, RECOVERY_S, interval_s=1)
 
@@ -124,8 +127,8 @@ class Desk(Administrator):
         self.retry(f"run wait {run}")
 
 
-def sql(host: Host, text: str) -> str:
-    return host.do(f'runuser -u postgres -- psql -XAtc "{text}"')
+def sql(host: Host, text: str, store: str = "db") -> str:
+    return host.do(f'runuser -u postgres -- psql -p {PORTS[store]} -XAtc "{text}"')
 
 
 def ask_redis(host: Host, words: str) -> str:

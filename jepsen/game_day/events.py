@@ -6,10 +6,11 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from game_day.deployment import add_third_side, replace_cluster, switch_clients
+from game_day.deployment import add_third_side, switch_clients, switch_to_name, take_charge, watch_stock
 from game_day.desk import RECOVERY_S, Desk, ask_redis, sql
 from game_day.verdict import STORES, Event
 from lab.host import Host
+from lab.manual import UNIT
 from lab.system import Failure, wait_for
 
 Schedule = Iterable[tuple[Event, Callable[[], None]]]
@@ -17,11 +18,13 @@ Schedule = Iterable[tuple[Event, Callable[[], None]]]
 
 def preparations(package: Path, desk: Desk) -> Schedule:
     return [
+        (Event("move away", 1), lambda: move(desk, "west", "db", "stop", desk.kill_leader)),
         (Event("upgrade", 0), lambda: upgrade(desk, package)),
-        (Event("move away", 1), lambda: move(desk, "west", "stop", desk.kill_leader)),
-        (Event("new cluster", 0, keeps_cluster=False), lambda: replace_cluster(desk, package)),
         (Event("third side", 0), lambda: add_third_side(desk)),
         (Event("new clients", 0), lambda: switch_clients(desk)),
+        (Event("watch"), lambda: watch_stock(desk)),
+        (Event("take charge", 0), lambda: take_charge(desk)),
+        (Event("new name", 0), lambda: switch_to_name(desk)),
     ]
 
 
@@ -29,16 +32,16 @@ def day(package: Path, desk: Desk) -> Schedule:
     east, west, world = desk.east, desk.west, desk.east.world
     return [
         *preparations(package, desk),
-        (Event("move back", 1), lambda: move(desk, "east", "promote", lambda: kill(east, "baton-agent"))),
+        (Event("move back", 1), lambda: move(desk, "east", "db", "promote", lambda: kill(east, "baton-agent"))),
         (Event("power cut", 1), lambda: lose_power(desk)),
-        (Event("move back", 1), lambda: move(desk, "east", "prepare", desk.kill_leader)),
+        (Event("move back", 1), lambda: move(desk, "east", "stock", "stop", desk.kill_leader)),
         (Event("patch day", 1), lambda: patch(desk)),
-        (Event("move back", 1), lambda: move(desk, "east", "stop", lambda: kill(west, "baton-agent"))),
+        (Event("move back", 1), lambda: move(desk, "east", "db", "stop", lambda: kill(west, "baton-agent"))),
         (Event("network cut", 2), lambda: lose_network(desk)),
-        (Event("move back", 1), lambda: move(desk, "east", "promote", lambda: world.reload_firewall(west.name))),
+        (Event("move back", 1), lambda: move(desk, "east", "stock", "promote", lambda: world.reload_firewall(west.name))),
         (Event("hang", 1), lambda: hang(desk)),
         (Event("restore", 0), lambda: restore(desk)),
-        (Event("move back", 1), lambda: move(desk, "east", "promote", lambda: kill(east, "baton-keeper"))),
+        (Event("move back", 1), lambda: move(desk, "east", "stock", "promote", lambda: kill(east, "baton-keeper"))),
     ]
 
 
@@ -78,22 +81,23 @@ def upgrade(desk: Desk, package: Path) -> None:
     desk.retry("apply recovery")
 
 
-def move(desk: Desk, side: str, step: str, strike: Callable[[], object]) -> None:
-    """The second fault may end the move. The person then repeats the command."""
-    command = f"service move {' '.join(STORES)} --to {side}"
-    with second_fault(desk, "db-move", step, strike):
+def move(desk: Desk, side: str, store: str, step: str, strike: Callable[[], object]) -> None:
+    """Moves all stores that Baton has. The second fault strikes a step of one, and may end its move. The person then repeats the command."""
+    command = f"service move {' '.join(STORES.keys() & desk.services())} --to {side}"
+    with second_fault(desk, f"{store}-move", step, strike):
         desk.baton(command)
     desk.retry(f"{command} --wait")
 
 
 def patch(desk: Desk) -> None:
-    """Each server gets a setting that needs a restart. The leader dies while the poolers hold their clients."""
+    """Each server that Patroni does not run gets a setting that needs a restart. The leader dies while the poolers hold their clients."""
+    stores = ("db", "cache")
     for host in desk.hosts:
         host.do("pg_conftool set max_connections 150; sed -i 's/^tcp-backlog .*/tcp-backlog 1024/' /etc/redis/redis.conf")
     with second_fault(desk, "db-move", "stop", desk.kill_leader):
-        for store in STORES:
+        for store in stores:
             desk.baton(f"service restart {store} --no-wait")
-    for store in STORES:
+    for store in stores:
         wait_for(f"the restart of {store}", lambda: desk.ask(f"service show {store}")["restart"]["state"] != "running", RECOVERY_S, interval_s=1)
         if (restart := desk.ask(f"service show {store}")["restart"])["state"] != "succeeded":
             raise Failure(restart["summary"])
@@ -131,15 +135,15 @@ def lose_network(desk: Desk) -> None:
     give_east_the_leader(desk)
     since = time.monotonic()
     desk.east.world.cut("east")
-    side = wait_for("a new primary", lambda: {one.sides.get("db") for one in desk.probed(since)} - {"east", None}, RECOVERY_S).pop()
-    desk.host(str(side)).do("pkill -KILL -x postgres")
+    side = wait_for("a new primary", lambda: {one.sides.get("db") for one in desk.probed(since) if not one.error} - {"east", None}, RECOVERY_S).pop()
+    desk.host(str(side)).do(f"systemctl kill --signal KILL {UNIT}")
     desk.await_orders()
     with second_fault(desk, "db-follow", "follow", desk.kill_leader):
         desk.east.world.heal("east")
 
 
 def hang(desk: Desk) -> None:
-    """Both primaries freeze, which only clients can see. The leader dies while their canaries fail."""
+    """All primaries freeze, which only clients can see. The leader dies while their canaries fail."""
     desk.east.do("pkill -STOP -x postgres; pkill -STOP -x redis-server")
     wait_for("the outage", lambda: desk.ask("service show db")["health"] == "down")
     desk.kill_leader()

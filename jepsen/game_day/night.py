@@ -1,4 +1,4 @@
-"""Random faults that overlap, with a delay between the regions, and without a person."""
+"""Random faults that overlap, without a person."""
 
 import itertools
 import random
@@ -9,13 +9,12 @@ from pathlib import Path
 
 from game_day.desk import Desk
 from game_day.events import Schedule, preparations
-from game_day.verdict import Event
+from game_day.verdict import STORES, Event
 from lab.delay import change_links
 from lab.host import Host
 from lab.system import Failure
 from lab.world import REGIONS
 
-ROUND_TRIP_MS = 30
 UNITS = ["baton-server", "baton-agent", "baton-keeper"]
 # Each is a command that causes a fault on a host, and one that ends it.
 FAULTS = {
@@ -24,10 +23,12 @@ FAULTS = {
     **{f"kill {name}": (f"pkill -KILL -x {name}", "") for name in ("postgres", "redis-server")},
     **{f"freeze {name}": (f"pkill -STOP -x {name}", f"pkill -CONT -x {name}") for name in ("postgres", "redis-server")},
     "flush the firewall": ("", ""),
-    "stop the web server": ("systemctl stop shop@web", "systemctl start shop@web"),
+    "stop the web server": ("systemctl stop shop@web", ""),
 }
 # These strike a whole region. North has the client, so it never suffers them.
 OUTAGES = ["power cut", "network cut"]
+# All links of a region lose this percentage of their packets, in both directions.
+LOSSES = {"lossy links": 5, "very lossy links": 25}
 # The second at which a fault begins, its name, and its host.
 Moment = tuple[float, str, Host]
 
@@ -49,6 +50,10 @@ def strike(fault: str, host: Host) -> Callable[[], object]:
     if fault == "network cut":
         world.cut(host.name)
         return partial(world.heal, host.name)
+    if fault in LOSSES:
+        links = [(host.name, other) for other in REGIONS if other != host.name]
+        change_links(links, loss_percent=LOSSES[fault])
+        return partial(change_links, links, loss_percent=0)
     if fault == "flush the firewall":
         world.reload_firewall(host.name)
     cause, repair = FAULTS[fault]
@@ -58,13 +63,14 @@ def strike(fault: str, host: Host) -> Callable[[], object]:
 
 def choose_faults(desk: Desk, chance: random.Random) -> list[Moment]:
     """Two or three faults begin within twenty seconds. The first one strikes a primary."""
-    primary = desk.host(desk.primaries()[chance.choice(["db", "cache"])])
+    primary = desk.host(desk.primaries()[chance.choice(list(STORES))])
     moments: list[Moment] = []
     for number in range(chance.randint(2, 3)):
         host = chance.choice(desk.hosts) if number else primary
         has_outage = host is desk.north or any(fault in OUTAGES and other is host for _, fault, other in moments)
         faults = [fault for fault in FAULTS if host is not desk.north or "redis" not in fault and "web" not in fault]
-        fault = chance.choice(OUTAGES if not has_outage and chance.random() < 0.4 else faults)
+        draw = chance.random()
+        fault = chance.choice(list(LOSSES) if draw < 0.2 else OUTAGES if draw < 0.5 and not has_outage else faults)
         moments.append((chance.uniform(0, 20) if number else 0, fault, host))
     return moments
 
@@ -94,13 +100,15 @@ def print_sizes(desk: Desk) -> None:
 
 def night(minutes: float, seed: int, package: Path, desk: Desk) -> Schedule:
     yield from preparations(package, desk)
-    change_links(itertools.combinations(REGIONS, 2), round_trip_ms=ROUND_TRIP_MS)
     # A frozen primary that wakes up commits requests from before its fence. The verdict shows whether a client got an answer to one.
     desk.may_discard = True
     end = time.monotonic() + 60 * minutes
     for number in itertools.takewhile(lambda _: time.monotonic() < end, itertools.count(seed)):
         print_sizes(desk)
         moments = choose_faults(desk, chance := random.Random(number))
-        without_web = {host for _, fault, host in moments if fault in OUTAGES or "web" in fault}
-        yield Event(f"seed {number}", keeps_web=len(without_web) < len(desk.sides)), partial(play_round, moments, chance)
+        faults = [fault for _, fault, _ in moments]
+        # Baton needs an agent and a quorum to start a web server.
+        needs_start = any(fault in OUTAGES or "web" in fault for fault in faults)
+        keeps_web = sum(fault in OUTAGES for fault in faults) < 2 and not (needs_start and {"freeze baton-agent", "freeze baton-server"} & set(faults))
+        yield Event(f"seed {number}", keeps_web=keeps_web, keeps_links="very lossy links" not in faults), partial(play_round, moments, chance)
     print_sizes(desk)

@@ -13,9 +13,10 @@ def longest(spans: list[Span]) -> float:
 
 
 def render_table(outcomes: list[Outcome]) -> str:
-    rows = [["Event", "Orders", "Errors", "Longest gap", "PostgreSQL: gap / receipt", "Redis: gap / receipt", "Lost orders", "PostgreSQL: lost / announced", "Redis: lost / announced", "Late writes", "Pages", "Questions", "Load"]]
+    of_gaps, of_losses = ([f"{name}: {figure}" for name in STORES.values()] for figure in ("gap / receipt", "lost / announced"))
+    rows = [["Event", "Orders", "Errors", "Longest gap", *of_gaps, "Lost orders", *of_losses, "Late writes", "Pages", "Questions", "Load"]]
     for one in outcomes:
-        gaps = [f"{longest(one.store_gaps(store)):.1f} / {longest(one.receipts[store]):.1f} s" if one.receipts[store] else "" for store in STORES]
+        gaps = [f"{longest(one.store_gaps(store)):.1f} / {longest(one.receipts[store]):.1f} s" if one.receipts.get(store) else "" for store in STORES]
         lost = {write.item for store in STORES for write in one.lost[store] if write.item.startswith("order-")}
         losses = [f"{one.lost_s(store):.1f} / {one.announced_s(store):.1f} s" if one.announced_s(store) or one.lost[store] else "" for store in STORES]
         late, questions = sum(len(one.late_writes(store)) for store in STORES), sum(page["event"] == "needs_person" for page in one.pages)
@@ -40,7 +41,7 @@ def render_plot(outcomes: list[Outcome], kills: list[float]) -> str:
         return round(LEFT + WIDTH * second / seconds, 1)
 
     parts = ['<title>Orders per second during the game day</title><rect width="100%" height="100%" fill="white"/>']
-    for count in range(-(deepest // 10) * 10, highest + 1, 10):
+    for count in range(-(deepest // 5) * 5, highest + 1, 5):
         y = round(BOTTOM - count * scale)
         parts.append(f'<path d="M{LEFT} {y}h{WIDTH}" stroke="#eee"/><text x="{LEFT - 6}" y="{y + 4}" text-anchor="end">{abs(count)}</text>')
     for kind, color in COLORS.items():

@@ -4,14 +4,17 @@ import shutil
 from pathlib import Path
 from string import Template
 
-from game_day.desk import Desk, ask_redis, sql
+from game_day.desk import Desk, sql
 from lab.certificates import AUTHORITY, issue
+from lab.delay import add_oceans
 from lab.host import Host
 from lab.manual import PASSWORD, UNIT, allow_replication, start_postgres
+from lab.names import Zone
 from lab.system import wait_for
-from lab.world import ADDRESS
+from lab.world import ADDRESS, REGIONS
 
 TLS = "/etc/ssl/shop"
+SHOP_LOGIN = f"CREATE ROLE shop LOGIN PASSWORD '{PASSWORD}'; GRANT INSERT ON orders TO shop"
 
 
 def start_servers(desk: Desk) -> None:
@@ -20,11 +23,16 @@ def start_servers(desk: Desk) -> None:
         install_shop(host)
         install_certificate(host)
     start_database(desk)
+    start_patroni(desk.east, "slots: {site_west: {type: physical}}")
+    sql(desk.east, f"CREATE TABLE orders (item text PRIMARY KEY); {SHOP_LOGIN}", "stock")
+    start_patroni(desk.west, f"standby_cluster: {{host: {desk.east.address}, port: 5433, primary_slot_name: site_west}}")
     for host in desk.sides:
         start_redis(host, desk.east)
         start_pooler(host, desk.east)
         host.do("systemctl disable --now haproxy; systemctl enable --now shop@web shop@witness")
     start_balancer(desk)
+    Zone(desk.north.world, "knotd", ["outside"], f"shop 5 A {desk.east.address}")
+    add_oceans(REGIONS)
 
 
 def install_shop(host: Host) -> None:
@@ -49,31 +57,28 @@ def start_database(desk: Desk) -> None:
     allow_replication(desk.north)
     for host in desk.hosts:
         host.do("chown postgres /srv/shared; cp /opt/shop/settings/postgresql.conf /etc/postgresql/15/main/conf.d/shop.conf")
-    sql(desk.east, f"CREATE ROLE shop LOGIN PASSWORD '{PASSWORD}'; GRANT INSERT ON orders TO shop")
+        host.do("sed -i 's/^host /hostssl /' /etc/postgresql/15/main/pg_hba.conf")
+    sql(desk.east, SHOP_LOGIN)
     sql(desk.east, "SELECT pg_create_physical_replication_slot('standby')")
     sql(desk.west, "ALTER SYSTEM SET primary_slot_name = 'standby'")
     for host in desk.sides:
         host.do(f"systemctl restart {UNIT}")
 
 
+def start_patroni(host: Host, role: str) -> None:
+    """A cluster of one member with its own etcd, and with Patroni's default timeouts."""
+    settings = Template(host.read("/opt/shop/settings/patroni.yml"))
+    host.write("/etc/patroni/config.yml", settings.substitute(region=host.name, address=host.address, password=PASSWORD, role=role))
+    host.do("systemctl enable --now etcd patroni")
+    wait_for(f"Patroni's leader in {host.name}", lambda: "Leader" in host.do("patronictl -c /etc/patroni/config.yml list") and sql(host, "SELECT 1", "stock"))
+
+
 def start_redis(host: Host, primary: Host) -> None:
     settings = Template(host.read("/opt/shop/settings/redis.conf")).substitute(address=host.address, password=PASSWORD)
     if host is not primary:
-        settings += f"replicaof {primary.address} 6379\n"
+        settings += f"replicaof {primary.address} 6380\n"
     host.write("/etc/redis/redis.conf", f"{host.read('/etc/redis/redis.conf')}\n{settings}")
     host.do("systemctl restart redis-server")
-
-
-def open_tls_port(desk: Desk) -> None:
-    """Redis replicates with TLS from now on. Its clients still use the plain port."""
-    primary = desk.host(desk.primaries()["cache"])
-    (copy,) = set(desk.sides) - {primary}
-    for host in desk.sides:
-        ask_redis(host, "CONFIG SET tls-port 6380 tls-replication yes")
-    ask_redis(copy, f"REPLICAOF {primary.address} 6380")
-    for host in desk.sides:
-        ask_redis(host, "CONFIG REWRITE")
-    wait_for("a replica with TLS", lambda: "master_link_status:up" in ask_redis(copy, "INFO replication"))
 
 
 def start_pooler(host: Host, primary: Host) -> None:

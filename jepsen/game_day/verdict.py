@@ -8,23 +8,23 @@ from typing import NamedTuple
 
 from lab.system import Json
 
-STORES = ("db", "cache")
+STORES = {"db": "PostgreSQL", "cache": "Redis", "stock": "Patroni"}
 # Baton pages after 30 s, and the message may need a new leader.
 MAX_UNPAGED_S = 45
 # The canary asks once a second, and the probe needs two seconds to give a silent host up.
 MAX_DISAGREEMENT_S = 5
-# HAProxy and the shop need a few seconds to find a server that serves again.
-MAX_UNEXPLAINED_S = 12
+# Once the stores serve, Baton may need a new leader. It then starts the web server and changes the name, whose TTL is five seconds.
+MAX_UNEXPLAINED_S = 20
 
 
 class Event(NamedTuple):
     name: str
     # How often each store may be promoted. With 0, no order may fail. With 1, a new primary must refuse no write.
     promotions: int | None = None
-    # At least one web server is spared.
+    # Nothing keeps Baton from running a web server.
     keeps_web: bool = True
-    # A run can last from before the event until after it.
-    keeps_cluster: bool = True
+    # No link loses so many packets that a probe may fail beside a canary that succeeds.
+    keeps_links: bool = True
 
 
 class Write(NamedTuple):
@@ -82,7 +82,7 @@ class Outcome:
         return self.gaps([write for write in self.probed if store in write.sides])
 
     def unexplained_s(self, gap: Span) -> float:
-        """The part of a gap between orders in which both stores took the writes of their probes."""
+        """The part of a gap between orders in which all stores took the writes of their probes."""
         outages = sorted(one for store in STORES for one in self.store_gaps(store) if one.seconds() > 1 and one.overlaps(gap))
         seconds, at = 0.0, gap.began
         for outage in [*outages, Span(gap.ended, gap.ended)]:
@@ -121,13 +121,14 @@ class Outcome:
         return [write for write in own if write.sides == last and write.error and write.sent > first]
 
     def disagreements(self, store: str) -> Iterator[str]:
-        """Compares the time in which the probe could not write with Baton's receipts, wherever either saw an outage."""
-        gaps, receipts = [gap for gap in self.store_gaps(store) if gap.seconds() > 1], self.receipts[store]
+        """Wherever the probe or Baton saw an outage, the receipts must cover the probe's gap. They may add the time in which no order arrived, because those pass poolers and sentinels."""
+        of_orders = [gap for gap in self.gaps(self.orders) if gap.seconds() > 1]
+        gaps, receipts = [gap for gap in self.store_gaps(store) if gap.seconds() > 1], self.receipts.get(store, [])
         for span in [*gaps, *receipts]:
             near = [[one for one in seen if one.overlaps(span)] for seen in (gaps, receipts)]
             around = Span(min(one.began for one in near[0] + near[1] + [span]), max(one.ended for one in near[0] + near[1] + [span]))
-            counted, stated = (sum(one.seconds() for one in seen if one.overlaps(around)) for seen in (gaps, receipts))
-            if abs(counted - stated) > MAX_DISAGREEMENT_S:
+            counted, stated, longest = (sum(one.seconds() for one in seen if one.overlaps(around)) for seen in (gaps, receipts, of_orders))
+            if not counted - MAX_DISAGREEMENT_S <= stated <= max(counted, longest) + MAX_DISAGREEMENT_S:
                 yield f"a wrong receipt: {store} took no write for {counted:.1f} s from {around.began:.0f}, and Baton says {stated:.1f} s"
 
     def harms(self) -> Iterator[str]:
@@ -144,12 +145,12 @@ class Outcome:
                 yield f"a healthy side stopped: {store} refused {len(refused)} writes, such as {refused[0]}"
             if allowed is not None and promotions > allowed or store == "db" and self.new_timelines > promotions:
                 yield f"a repeated step: {store} was promoted more often than it had to move"
-            yield from dict.fromkeys(self.disagreements(store))
+            yield from dict.fromkeys(self.disagreements(store) if self.event.keeps_links else [])
         if allowed == 0 and self.errors():
             yield f"a healthy side stopped: {self.errors()} orders failed, although nothing had to move"
         yield from (f"a repeated step: {line}" for line, count in Counter(self.ledger).items() if count > 1)
         for gap in self.gaps(self.orders):
             if gap.seconds() > MAX_UNPAGED_S and not any(gap.began <= page["at"] <= self.span.ended for page in self.pages):
                 yield f"an outage without a page: no order for {gap.seconds():.1f} s"
-            if self.event.keeps_web and (seconds := self.unexplained_s(gap)) > MAX_UNEXPLAINED_S:
-                yield f"an outage beside healthy machines: no order for {seconds:.1f} s from {gap.began:.0f}, although both stores served"
+            if self.event.keeps_web and self.event.keeps_links and (seconds := self.unexplained_s(gap)) > MAX_UNEXPLAINED_S:
+                yield f"an outage beside healthy machines: no order for {seconds:.1f} s from {gap.began:.0f}, although all stores served"

@@ -13,7 +13,7 @@ from lab.world import ADDRESS, ROOT, World
 
 NEEDS = ["debootstrap", "systemd-nspawn"]
 IMAGE = PROJECT / "target/debian"
-PACKAGES = "dbus,postgresql,sudo,redis-server,haproxy,pgbouncer,socat,python3-psycopg2,python3-redis"
+PACKAGES = "dbus,postgresql,sudo,redis-server,haproxy,pgbouncer,socat,python3-psycopg2,python3-redis,python3-etcd,etcd-server,patroni"
 GROUP = "baton-hosts"
 
 
@@ -30,8 +30,9 @@ def complete_image(image: Path) -> None:
         script = f"apt-get update; DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends {' '.join(missing)}"
         # A server that a package starts ends with the namespace.
         run("unshare", "--pid", "--fork", f"--root={image}", "env", "PATH=/usr/sbin:/usr/bin", "sh", "-ec", script)
-    # Few hosts need a pooler.
-    (image / "etc/systemd/system/multi-user.target.wants/pgbouncer.service").unlink(missing_ok=True)
+    # Few hosts need these.
+    for unit in ("pgbouncer", "etcd"):
+        (image / f"etc/systemd/system/multi-user.target.wants/{unit}.service").unlink(missing_ok=True)
 
 
 @contextmanager

@@ -1,21 +1,7 @@
-"""Writes to each store five times a second, wherever that serves. Its gaps are the outages that Baton's receipts must state."""
+"""Writes to each side of each store from north. The gaps between its writes are the outages that Baton's receipts must state."""
 
-import itertools
-import threading
-import time
+from stores import SIDES, keep_writing
 
-from record import record
-from stores import STORES, any_side
-
-
-def write(name: str) -> None:
-    store = any_side(name)
-    for number in itertools.count():
-        item, sent = f"probe-{number}", time.monotonic()
-        if side := store.add(item):
-            record(item=item, sent=sent, sides={name: side})
-        time.sleep(0.2)
-
-
-for name in STORES:
-    threading.Thread(target=write, args=[name]).start()
+for name, sides in SIDES.items():
+    for side in sides:
+        keep_writing("probe", name, side, pause_s=0.3)

@@ -1,16 +1,19 @@
-"""Connections to the shop's two stores. Each lasts until an error, and gives a silent host up after two seconds."""
+"""Connections to the shop's three stores. Each lasts until an error, and gives a silent host up after two seconds."""
 
 import os
 import socket
 import threading
+import time
 from collections.abc import Callable
+from functools import partial
 from typing import Any, Protocol
 
 import psycopg2  # type: ignore
 import redis  # type: ignore
+from record import record
 
 ERRORS = (psycopg2.Error, redis.RedisError)
-SIDES = {"db": ["east", "west", "north"], "cache": ["east", "west"]}
+SIDES = {"db": ["east", "west", "north"], "cache": ["east", "west"], "stock": ["east", "west"]}
 REGION_AT = {os.environ[region]: region for region in SIDES["db"]}
 PASSWORD, AUTHORITY = os.environ["PASSWORD"], "/etc/ssl/shop/authority.crt"
 REDIS_TLS = {"ssl": True, "ssl_ca_certs": AUTHORITY, "ssl_check_hostname": True}
@@ -24,7 +27,7 @@ REDIS_OPTIONS = {
 
 
 def has_new_settings() -> bool:
-    """A flag, so that no program needs a restart to use PgBouncer, Sentinel, and TLS for Redis."""
+    """A flag, so that no program needs a restart to use PgBouncer and Sentinel."""
     return os.path.exists("/opt/shop/new-settings")
 
 
@@ -59,16 +62,14 @@ class Database:
 class Cache:
     def __init__(self, side: str) -> None:
         self.side = side
-        self.plain = redis.Redis(os.environ[side], 6379, **REDIS_OPTIONS)
-        self.secured = redis.Redis(os.environ[side], 6380, **REDIS_OPTIONS, **REDIS_TLS)
+        self.client = redis.Redis(os.environ[side], 6380, **REDIS_OPTIONS, **REDIS_TLS)
 
     def add(self, item: str) -> str:
-        (self.secured if has_new_settings() else self.plain).sadd("orders", item)
+        self.client.sadd("orders", item)
         return self.side
 
     def close(self) -> None:
-        for client in (self.plain, self.secured):
-            client.connection_pool.disconnect()
+        self.client.connection_pool.disconnect()
 
 
 class SentinelCache:
@@ -86,7 +87,7 @@ class SentinelCache:
         self.primary.connection_pool.disconnect()
 
 
-STORES: dict[str, Callable[[str], Route]] = {"db": Database, "cache": Cache}
+STORES: dict[str, Callable[[str], Route]] = {"db": Database, "cache": Cache, "stock": partial(Database, port=5433)}
 
 
 class AnyRoute:
@@ -116,3 +117,20 @@ class AnyRoute:
 
 def any_side(store: str) -> AnyRoute:
     return AnyRoute(*map(STORES[store], SIDES[store]))
+
+
+def keep_writing(writer: str, name: str, side: str, pause_s: float) -> None:
+    """Starts a thread that writes to one side of a store, and records each answer."""
+
+    def write(store: Route) -> None:
+        while True:
+            sent = time.monotonic()
+            item = f"{writer}-{name}-{side}-{sent}"
+            try:
+                store.add(item)
+                record(item=item, sent=sent, sides={name: side})
+            except ERRORS as error:
+                record(item=item, sent=sent, sides={name: side}, error=repr(error))
+            time.sleep(pause_s)
+
+    threading.Thread(target=write, args=[STORES[name](side)]).start()

@@ -1,4 +1,4 @@
-"""The web tier. It acknowledges an order once both stores have, and names the sides that took it."""
+"""The web tier. It acknowledges an order once all stores have, and names the sides that took it."""
 
 import json
 import os
@@ -7,7 +7,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from stores import STORES, AnyRoute, Database, SentinelCache, any_side, has_new_settings
 
 DIRECT = {name: any_side(name) for name in STORES}
-ROUTED = {"db": AnyRoute(Database(os.environ["REGION"], 6432)), "cache": AnyRoute(SentinelCache())}
+ROUTED = DIRECT | {"db": AnyRoute(Database(os.environ["REGION"], 6432)), "cache": AnyRoute(SentinelCache())}
 
 
 class Web(BaseHTTPRequestHandler):
