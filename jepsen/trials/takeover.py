@@ -81,6 +81,22 @@ def patroni(world: World) -> None:
     assert not client.errors, client.errors
 
 
+@group.trial(needs=tuple(postgres.NEEDS))
+def pg_auto_failover(world: World) -> None:
+    """The tool is a stand-in, with its name and its file."""
+    east, west = Postgres("east"), Postgres("west")
+    east.begin(None, False)
+    west.begin(east, False)
+    (east.data / "postgresql-auto-failover.conf").touch()
+    run("cp", "/usr/bin/sleep", ROOT / "pg_autoctl")
+    world.spawn("rival", "east", ROOT / "pg_autoctl", "infinity")
+    assert_refused("pg_auto_failover")
+    world.kill("rival", "east")
+    hand_over()
+    world.spawn("rival", "east")
+    wait_for("a question", lambda: json.loads(run(*BATON, "service", "show", "shop", "-o", "json"))["needs_person"])
+
+
 @group.trial(suite=Suite.CI, needs=tuple(redis.NEEDS))
 def sentinel(world: World) -> None:
     east, west = Redis("east"), Redis("west")

@@ -87,7 +87,7 @@ pub(crate) fn of_rival(program: &str, remedy: &str) -> Finding {
         FindingKind::Risk,
         finding::RIVAL,
         &format!(
-            "{program} manages this server too, and the two would undo each other's work; {remedy}, as in the manual's takeover.md"
+            "{program} manages this server too, and the two could cause split-brain and lose writes; {remedy}, as in the manual's takeover.md"
         ),
     )
 }
@@ -146,6 +146,7 @@ pub(crate) fn outputs(values: &Values, mut findings: Vec<Finding>) -> Outputs {
         findings.retain(|one| one.name != finding::BOOT_GUARD);
         for rival in findings.iter_mut().filter(|one| one.name == finding::RIVAL) {
             rival.kind = FindingKind::Note;
+            rival.text += ", but only when Baton takes charge";
         }
     }
     let is_scheduled = std::path::Path::new("/run/systemd/shutdown/scheduled").exists();

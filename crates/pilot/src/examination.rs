@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use baton_engine::managed::Examination;
 use baton_engine::{Stamp, State};
-use baton_plan::finding::FindingKind;
+use baton_plan::finding::{FindingKind, RIVAL};
 use baton_plan::managed::{Managed, Verb};
 use baton_plan::plan::{Action, Probe};
 
@@ -91,21 +91,19 @@ fn is_due(facts: &Facts<'_>, region: &str) -> bool {
 pub(crate) fn concerns(facts: &Facts<'_>) -> Vec<Concern> {
     let (name, mut all) = (facts.service.name, Vec::new());
     for region in facts.regions().filter(|region| is_examined(facts, region)) {
-        let found = facts.service.findings(region).filter_map(|finding| match finding.kind {
-            kind if !kind.degrades() => None,
-            FindingKind::Unfit => {
-                Some(format!("{name} in {region} could not take over: {}", finding.advice()))
-            }
-            _ => Some(format!("{name} in {region}: {}", finding.advice())),
+        let found = facts.service.findings(region).filter(|finding| finding.kind.degrades()).map(|finding| {
+            let effect = if finding.kind == FindingKind::Unfit { " could not take over" } else { "" };
+            // Another tool promotes a replica without a fence.
+            (finding.name == RIVAL, format!("{name} in {region}{effect}: {}", finding.advice()))
         });
         let Examination { failure, answered_ms, .. } = &facts.side(region).examination;
         let lasting = failure.iter().filter(|failure| *answered_ms >= failure.since_ms + PATIENCE_MS);
-        let texts = found
-            .chain(lasting.map(|failure| format!("`examine` of {name} fails in {region}: {}", failure.why)));
-        all.extend(
-            texts
-                .map(|text| Concern { region: Some(region.to_owned()), ..concern(false, text, show(facts)) }),
-        );
+        let failures =
+            lasting.map(|failure| (false, format!("`examine` of {name} fails in {region}: {}", failure.why)));
+        all.extend(found.chain(failures).map(|(needs_person, text)| Concern {
+            region: Some(region.to_owned()),
+            ..concern(needs_person, text, show(facts))
+        }));
     }
     all
 }

@@ -7,6 +7,7 @@ mod counterexamples;
 mod entry_points;
 mod faults;
 mod files;
+mod findings;
 mod hints;
 mod keeper;
 mod laws;

@@ -127,6 +127,8 @@ pub(super) fn rival(side: &Side) -> Option<Finding> {
     };
     if side.file("patroni.dynamic.json").exists() && runs("patroni") {
         Some(of_rival("Patroni", "pause it, and then stop and disable it on all hosts"))
+    } else if side.file("postgresql-auto-failover.conf").exists() && runs("pg_autoctl") {
+        Some(of_rival("pg_auto_failover", "stop and disable pg_autoctl on all hosts"))
     } else {
         (libraries()?.contains("repmgr") && runs("repmgrd"))
             .then(|| of_rival("repmgrd", "stop and disable it on all hosts"))

@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use baton_plan::finding::Finding;
-use baton_plan::finding::FindingKind::{self, Fragile, Incomplete, Risk, Unfit, Volatile};
+use baton_plan::finding::FindingKind::{self, Fragile, Incomplete, Note, Risk, Unfit, Volatile};
 use serde::Deserialize;
 
 use super::config::TARGETS;
@@ -80,6 +80,9 @@ pub(super) fn of_server(side: &Side, own: &Server) -> Result<Vec<Finding>> {
         about(Risk, "subscriptions", own.subscriptions.clone(), |names| {
             format!("a failover can lose rows of this server's subscriptions {names}, because a fenced primary goes on consuming them; disable them, or let another server subscribe")
         }).filter(|_| !own.is_standby),
+        about(Note, "idle-slots", own.slots.iter().filter(|slot| slot.is_forgotten()).map(|slot| slot.name.clone()).collect(), |names| {
+            format!("nothing reads the replication slots {names}, so their WAL can fill the disk; drop those that no server needs")
+        }),
         of_pending(&side.values, own.pending.0.keys().cloned().collect()),
         about(Fragile, "pg_hba", own.wrong_lines.clone(), |lines| format!("the server would not start again; correct {lines}")),
         about(Risk, "tablespaces", own.inner_tablespaces.clone(), |names| format!("it could not be rebuilt, because the tablespaces {names} are inside its data directory; move them out")),

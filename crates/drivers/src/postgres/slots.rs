@@ -18,6 +18,7 @@ pub(super) const OWN_SLOT: &str = "primary_slot_name";
 pub(super) const AWAITED_SLOTS: &str = "synchronized_standby_slots";
 /// The server keeps this much log without any slot.
 const HARMLESS_BYTES: u64 = 64 << 20;
+const FORGOTTEN_BYTES: u64 = 512 << 20;
 
 #[derive(Debug, Clone, Default, Deserialize)]
 pub(super) struct Slot {
@@ -77,6 +78,14 @@ pub(super) fn drop_unused(session: &Session, name: &str) -> Result<()> {
 }
 
 impl Slot {
+    /// Whether a person or another tool has left it behind, and it holds much log.
+    pub(super) fn is_forgotten(&self) -> bool {
+        !self.name.starts_with(PREFIX)
+            && !self.is_logical
+            && self.reader.is_none()
+            && self.held_bytes > FORGOTTEN_BYTES
+    }
+
     /// A slot of Baton's never holds more than the disk has left. One of a side that is away has a lower limit.
     fn must_go(&self, regions: &[&str], keep_bytes: u64, free_bytes: u64) -> bool {
         let has_side = regions.iter().any(|region| copy_name(region) == self.name);
@@ -136,6 +145,19 @@ mod tests {
         });
         drop_stale(&scratch.side, &of_primary, "standby").unwrap();
         assert_eq!(scratch.files(), "data/pg_replslot/barman/state");
+    }
+
+    #[test]
+    fn only_a_large_foreign_slot_without_a_reader_is_forgotten() {
+        let slots = [("old", None, 1), ("old", None, 0), ("old", Some(7), 1), ("baton_west", None, 1)].map(
+            |(name, reader, held_gib)| Slot {
+                name: name.into(),
+                reader,
+                held_bytes: held_gib << 30,
+                ..Slot::default()
+            },
+        );
+        assert_eq!(slots.map(|slot| slot.is_forgotten()), [true, false, false, false]);
     }
 
     #[test]
