@@ -261,11 +261,11 @@ impl State {
         for plan in Vec::from_iter(gone.map(|plan| plan.name.clone())) {
             self.mark_deleted(at.stamp.time_ms, &plan);
         }
-        let register =
-            if self.rules().has_many_services() { State::replace_plan } else { State::register_plan };
         for plan in kept {
-            // A plan without `finally` is never refused.
-            let _ = register(self, at, request, plan, new.map_or("", |(_, source)| source));
+            self.replace_plan(at, request, plan, new.map_or("", |(_, source)| source));
+            if !self.rules().has_many_services() {
+                self.empty_deleted_plans();
+            }
             self.sets.remove(&DocumentKind::Plan.id(&plan.name));
         }
     }

@@ -20,22 +20,28 @@ impl State {
         plan: &Plan,
         source: &str,
     ) -> Reply {
-        let reply = self.replace_plan(at, request, plan, source);
+        let (version, unchanged) = self.replace_plan(at, request, plan, source);
         self.empty_deleted_plans();
-        reply
+        if let Some(finally) = self.finally_plan(plan).filter(|_| !unchanged) {
+            let _ = self.register_plan(at, request, &finally, source);
+        }
+        Ok(Answer::Registered { name: plan.name.clone(), version, unchanged })
     }
 
     /// The part of a registration that concerns only this plan and its parents.
-    pub(crate) fn replace_plan(&mut self, at: Moment, request: &Request, plan: &Plan, source: &str) -> Reply {
+    pub(crate) fn replace_plan(
+        &mut self,
+        at: Moment,
+        request: &Request,
+        plan: &Plan,
+        source: &str,
+    ) -> (u32, bool) {
         let (version, unchanged) = self.store_plan(at, request, plan, source);
         self.delete_old_versions([&plan.name]);
         if !unchanged && self.rules().plays_readiness() {
             self.forget_checks_of_parents([plan.name.clone()].into());
         }
-        if let Some(finally) = self.finally_plan(plan).filter(|_| !unchanged) {
-            let _ = self.register_plan(at, request, &finally, source);
-        }
-        Ok(Answer::Registered { name: plan.name.clone(), version, unchanged })
+        (version, unchanged)
     }
 
     /// Returns the version of the plan, and whether it was there already.
