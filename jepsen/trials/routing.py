@@ -180,9 +180,12 @@ def agent_freezes_in_a_promotion(shop: PooledShop) -> None:
 def majority_is_lost_in_a_promotion(shop: PooledShop) -> None:
     """The promotion goes on, and no leader learns of its result."""
     world = shop.world
+    world.power_off("east")
+    # With log left to replay, the promotion would restart the frozen server.
+    is_idle = "SELECT 1 FROM pg_stat_activity WHERE wait_event IN ('RecoveryWalStream', 'RecoveryRetrieveRetryInterval')"
+    wait_for("the end of the replay", lambda: shop.west.sql(is_idle))
     with ExitStack() as silence:
         with frozen(shop.west.process("startup")):
-            world.power_off("east")
             wait_for("the promotion", lambda: (shop.west.data / "promote").exists())
             wait_for("the notice to the pooler", shop.pooler.timer)
             silence.enter_context(frozen(*world.pids("north", "coordinator")))
