@@ -78,6 +78,15 @@ def come_back(shop: Clusters) -> None:
     assert not unsaved, unsaved
 
 
+def return_with_empty_disks(shop: Clusters, copy_rate: str) -> None:
+    begin(shop, **{"with": {"copy-rate": copy_rate}})
+    fail_over(shop, shop.lose)
+    for host in shop.hosts["east"]:
+        shutil.rmtree(shop.servers[host].data)
+        make_folder(shop.servers[host].data)
+    shop.repair()
+
+
 def require_no_move(shop: Clusters) -> None:
     shop.await_whole()
     shop.require_same_rows()
@@ -164,12 +173,7 @@ def hanging_leader(shop: Clusters) -> None:
 @trial(Setup(members=(2, 1)))
 def resumed_during_a_copy(shop: Clusters) -> None:
     """Patroni must not turn a half-copied member into a side that Baton prefers to the primary."""
-    begin(shop, **{"with": {"copy-rate": "4MB"}})
-    fail_over(shop, shop.lose)
-    for host in shop.hosts["east"]:
-        shutil.rmtree(shop.servers[host].data)
-        make_folder(shop.servers[host].data)
-    shop.repair()
+    return_with_empty_disks(shop, "4MB")
     since = time.monotonic()
     for host in shop.hosts["east"]:
         wait_for(f"the copy on {host}", lambda: run("pgrep", "--ns", shop.world.pids(host)[0], "--nslist", "net", "-x", "pg_basebackup"))
@@ -234,12 +238,7 @@ def standby_ahead(shop: Clusters) -> None:
 @trial(Setup())
 def new_copy(shop: Clusters) -> None:
     """East returns with empty disks, on which Patroni would wait for ever."""
-    begin(shop, **{"with": {"copy-rate": "8MB"}})
-    fail_over(shop, shop.lose)
-    for host in shop.hosts["east"]:
-        shutil.rmtree(shop.servers[host].data)
-        make_folder(shop.servers[host].data)
-    shop.repair()
+    return_with_empty_disks(shop, "8MB")
     print(wait_for("the progress", lambda: re.findall(r".*east.* \d+ %.*", shop.cluster.baton("service", "show", "shop"))))
     shop.await_whole()
     shop.require_same_rows()
