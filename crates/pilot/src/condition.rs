@@ -1,5 +1,6 @@
 //! The condition of the primary. Rows, health and advice all read it, and none of them judges again.
 
+use baton_engine::Stamp;
 use baton_engine::clients::CanaryFailure;
 use baton_engine::managed::{Commits, Role, SideState};
 use baton_lease::Ports;
@@ -99,7 +100,22 @@ impl<'a> Facts<'a> {
     pub(crate) fn may_discard(&self, region: &str) -> bool {
         self.side(region).has_own_commits()
             && self.is_sound()
+            && !self.may_have_newest_commits(region)
             && self.state.shared_server(self.service.name).is_none()
+    }
+
+    /// Whether somebody else has promoted a side, and it was open after the primary last served.
+    fn may_have_newest_commits(&self, region: &str) -> bool {
+        let was_open =
+            |served: Stamp| self.service.is_open(region) || self.ports_since_ms(region) > served.time_ms;
+        self.side(region).has_own_commits() && self.service.record.served.is_some_and(was_open)
+    }
+
+    /// Such a side, while the primary is not known to be open.
+    pub(crate) fn later_primary(&self) -> Option<&'a str> {
+        let is_lost =
+            !self.condition.is_open() && !self.service.record.is_promoting() && !self.service.file.is_watched;
+        self.others().find(|region| is_lost && self.may_have_newest_commits(region))
     }
 
     /// Whether the primary runs, and lacks data that it had.

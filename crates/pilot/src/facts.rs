@@ -91,9 +91,9 @@ impl<'a> Facts<'a> {
         }
     }
 
-    /// Since when the lease has shown the same about the clients of the primary.
-    pub(crate) fn ports_since_ms(&self) -> u64 {
-        self.state.service(self.service.name).map_or(0, |(_, record)| record.ports_since_ms(self.primary))
+    /// Since when the lease has shown the same about the clients of a side.
+    pub(crate) fn ports_since_ms(&self, region: &str) -> u64 {
+        self.state.service(self.service.name).map_or(0, |(_, record)| record.ports_since_ms(region))
     }
 
     /// Whether it has data, and its keepers have no permit that counts.
@@ -110,7 +110,7 @@ impl<'a> Facts<'a> {
     /// Since when nothing has changed about the primary or its ports.
     pub(crate) fn settled_ms(&self) -> u64 {
         let primary = self.service.record.sides.get(self.primary);
-        primary.map_or(0, |side| side.since_ms.max(side.changed_ms).max(self.ports_since_ms()))
+        primary.map_or(0, |side| side.since_ms.max(side.changed_ms).max(self.ports_since_ms(self.primary)))
     }
 
     pub(crate) fn holds_permit(&self, region: &str) -> bool {

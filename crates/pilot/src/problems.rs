@@ -220,7 +220,7 @@ fn of_keepers(facts: &Facts<'_>) -> Vec<Concern> {
             concern(is_replaced || has_foreign_permit(facts), problem.what, Next::Command(problem.next));
         if problem.region.as_deref() == Some(facts.primary) && has_left_untimed(facts) {
             one.question.text += ", so a failover needs a person";
-            one.needs_person |= facts.now_ms >= facts.ports_since_ms() + UNKEPT_MS;
+            one.needs_person |= facts.now_ms >= facts.ports_since_ms(facts.primary) + UNKEPT_MS;
         }
         Concern { region: problem.region, ..one }
     });
@@ -278,7 +278,10 @@ pub(crate) fn describe(facts: &Facts<'_>, region: &str) -> String {
 
 fn own_commits(facts: &Facts<'_>, region: &str) -> Option<Concern> {
     let (name, primary) = (facts.service.name, facts.primary);
-    if !facts.side(region).has_own_commits() || facts.service.file.is_watched {
+    if !facts.side(region).has_own_commits()
+        || facts.service.file.is_watched
+        || facts.later_primary() == Some(region) && facts.service.record.pause.is_none()
+    {
         return None;
     }
     let text = format!(

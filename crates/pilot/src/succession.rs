@@ -37,6 +37,7 @@ pub(crate) fn choose<'a>(facts: &Facts<'a>) -> Option<Choice<'a>> {
     };
     let choice = match facts.state.succession(facts.service.name) {
         _ if task.from != facts.primary => None,
+        _ if facts.later_primary().is_some() => Some(Choice::Ask),
         _ if !task.is_automatic => facts.successor().filter(|_| is_stuck(facts)).map(Choice::Promote),
         Succession::Choosing { fenced_ms } => {
             after_fence(facts, task, facts.now_ms.saturating_sub(fenced_ms))
@@ -141,7 +142,7 @@ fn may_return(facts: &Facts<'_>) -> bool {
     }
     // A host that has just come back may still have all data, however long it was away.
     let has_booted = facts.has_data()
-        && facts.now_ms < facts.ports_since_ms() + BOOT_MS
+        && facts.now_ms < facts.ports_since_ms(facts.primary) + BOOT_MS
         && service.role(primary).is_none()
         && facts.side(primary).failure.is_none();
     if !service.has_agent(primary) {

@@ -30,11 +30,12 @@ pub(crate) enum Rule {
 }
 
 /// The table.
-pub const ROWS: [Row; 19] = [
+pub const ROWS: [Row; 20] = [
     Row { name: "find the first primary", rule: Rule::Service(primary::find_primary) },
     Row { name: "end a promotion that stands still", rule: Rule::Service(primary::end_promotion) },
     Row { name: "stop a fenced primary", rule: Rule::Service(primary::stop_fenced_primary) },
     Row { name: "continue a move", rule: Rule::Service(primary::continue_move) },
+    Row { name: "let a person choose between two primaries", rule: Rule::Service(primary::await_person) },
     Row { name: "close a primary that has lost data", rule: Rule::Service(primary::close_damaged_primary) },
     Row { name: "stay beside another service", rule: Rule::Service(primary::stay_beside) },
     Row { name: "bring the primary back", rule: Rule::Service(primary::restore_primary) },

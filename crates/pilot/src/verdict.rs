@@ -39,6 +39,8 @@ pub(crate) enum Why<'a> {
     /// It has returned with all data before the promotion of its successor.
     PrimaryBack,
     LostData,
+    /// Somebody else has promoted this side since the primary last served.
+    LaterPrimary(&'a str),
     /// The service named by `beside` serves in this region.
     ApartFrom(&'a str),
     Stopped,

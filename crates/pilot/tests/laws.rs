@@ -14,6 +14,8 @@ use crate::world::{Host, REGIONS, Setting, TICK_MS, World, side_in};
 
 /// How long a server that somebody else has made a primary may take commits, while nothing else is wrong.
 const STRAY_MS: u64 = 3000;
+/// Baton needs this time to notice that the primary is lost, and that somebody else has promoted a replica.
+const NOTICE_MS: u64 = 10_000;
 /// How long a service may need after the last fault has ended. Its first minute belongs to the primary.
 const RECOVERY_MS: u64 = 150_000;
 /// A person answers a question that has stood for this long.
@@ -39,6 +41,8 @@ pub(crate) enum Harm {
     /// More is lost than the receipts say.
     FalseReceipt,
     UnannouncedDiscard,
+    /// Somebody else has replaced the lost primary, and clients go back to data without the commits of that server.
+    AbandonedCommits,
     /// The side that serves is stopped, and nobody has asked for a move.
     StoppedWriter,
     RunDuringPause,
@@ -75,6 +79,8 @@ pub(crate) struct Ledger {
     owed: Vec<Commit>,
     /// The loss that promotions have announced since the last commit.
     announced_ms: u64,
+    /// Since when only servers that somebody else has made primaries have committed.
+    stray_since_ms: Option<u64>,
     /// The time of all commits that are lost.
     pub(crate) lost_ms: u64,
     /// How often an import has crashed a copy.
@@ -146,6 +152,7 @@ impl World {
     pub(crate) fn judge_commit(&mut self, commit: Commit) {
         let side = commit.side;
         if commit.is_stray {
+            self.ledger.stray_since_ms.get_or_insert(commit.at_ms);
             // A person has made its data count, and no `promote` was needed.
             if self.ledger.has_accepted_loss
                 && self.state.managed("shop", self.now()).and_then(|one| one.primary()) == Some(REGIONS[side])
@@ -159,6 +166,17 @@ impl World {
                 _ => false,
             };
             return self.require(!is_late, Harm::StrayWriter);
+        }
+        if let Some(since_ms) = self.ledger.stray_since_ms.take()
+            && let [
+                (_, Fault::PowerOff(0) | Fault::Cut(0) | Fault::KillKeeper(0)),
+                (_, Fault::PromoteByHand(_)),
+            ] = self.story[..]
+        {
+            self.require(
+                self.ledger.has_consent || commit.at_ms < since_ms + NOTICE_MS,
+                Harm::AbandonedCommits,
+            );
         }
         let is_alone =
             self.others(side).all(|other| !self.commits(other) || self.hosts[other].server.is_stray);
@@ -336,7 +354,13 @@ impl World {
             let is_close = !self.ledger.is_beyond_objective(&server.log, self.rpo_ms());
             lives && works && is_fit && is_close && service.can_open(REGIONS[side])
         };
-        is_fenced && !self.is_paused("shop") && !self.hides_loss() && self.members().any(is_candidate)
+        // Only a person may give up the newest commits.
+        let has_later_primary = self.ledger.stray_since_ms.is_some();
+        is_fenced
+            && !has_later_primary
+            && !self.is_paused("shop")
+            && !self.hides_loss()
+            && self.members().any(is_candidate)
     }
 
     /// Whether no evidence can show that a loss is within the objective.

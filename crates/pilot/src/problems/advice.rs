@@ -28,7 +28,11 @@ fn advice(text: impl Into<Option<String>>, next: Next<'_>) -> Advice<'_> {
 pub(super) fn advise<'a>(facts: &Facts<'a>, why: Why<'a>) -> Advice<'a> {
     let plain = render(facts, why);
     let Next::AcceptLoss(name, side) = plain.next else { return plain };
-    let Some(rival) = facts.stopped_rival(side).filter(|_| why != Why::OldSnapshot) else { return plain };
+    let Some(rival) =
+        facts.stopped_rival(side).filter(|_| !matches!(why, Why::OldSnapshot | Why::LaterPrimary(_)))
+    else {
+        return plain;
+    };
     let text = format!(
         "{}. {}, and may have more data. Baton compares the sides once it runs. Only if it cannot start, accept the loss with `{}`",
         plain.text.unwrap_or_default(),
@@ -82,6 +86,7 @@ fn render<'a>(facts: &Facts<'a>, why: Why<'a>) -> Advice<'a> {
             );
             Advice { needs_person: Some(true), ..advice(text, Next::AcceptLoss(service.name, primary)) }
         }
+        Why::LaterPrimary(other) => advise_choice(facts, other),
         Why::Unfenced(other) => {
             let next = service.way_to_fence(other);
             advice(format!("{other} may still take writes{}", explain_fence(facts, &next)), next)
@@ -145,6 +150,31 @@ fn advise_move<'a>(facts: &Facts<'a>, side: &'a str) -> Advice<'a> {
     let stays_down = is_lost || facts.is_restart_budget_spent() || facts.has_just_failed(Job::Start, primary);
     let asks = facts.condition.needs_successor() && stays_down && !service.file.is_automatic;
     Advice { needs_person: asks.then_some(true), ..advice(text, next) }
+}
+
+fn advise_choice<'a>(facts: &Facts<'a>, other: &'a str) -> Advice<'a> {
+    let (service, primary) = (&facts.service, facts.primary);
+    let (discard, obstacle) = (Next::Discard(service.name, other), facts.obstacle_for_person(other));
+    let cause = format!(
+        "{other} was promoted outside of Baton, and may have newer commits than {primary}. Both stay fenced until you choose"
+    );
+    let (text, next) = match service.remedy(other, obstacle) {
+        _ if obstacle == Obstacle::Never => {
+            (format!("{cause}. {}", service.describe(other, obstacle)), discard)
+        }
+        next => {
+            let fence = explain_fence(facts, &next);
+            (
+                format!(
+                    "{cause}. `{discard}` gives up the commits of {other}. Otherwise make {other} the primary{fence}"
+                ),
+                next,
+            )
+        }
+    };
+    // The side is being stopped, and a page would name no command yet.
+    let is_settled = !matches!(obstacle, Obstacle::Busy | Obstacle::NoAnswer);
+    Advice { needs_person: is_settled.then_some(true), ..advice(text, next) }
 }
 
 /// `lesser` is the side to which this one is preferred.

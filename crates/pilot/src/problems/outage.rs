@@ -42,7 +42,7 @@ pub(crate) fn outage<'a>(facts: &Facts<'a>, why: Why<'a>) -> Option<Concern> {
 fn awaited_agent(facts: &Facts<'_>) -> Option<String> {
     let (service, primary) = (&facts.service, facts.primary);
     let is_back = service.has_keeper(primary) && service.asked_agent(primary).is_none();
-    (is_back && facts.ports(primary) == Ports::Closed && facts.moving().is_none()).then(|| {
+    (is_back && facts.ports(primary) == Ports::Closed && facts.moving().is_none() && facts.later_primary().is_none()).then(|| {
         format!("The host in {primary} answers. Start its agent, and Baton opens that side again if it has all data")
     })
 }

@@ -104,6 +104,17 @@ pub(super) fn stop_fenced_primary<'a>(facts: &Facts<'a>) -> Verdict<'a> {
     }
 }
 
+/// Any other side would show clients older data than they have written. The permit ends, so that a primary that returns stays closed.
+pub(super) fn await_person<'a>(facts: &Facts<'a>) -> Verdict<'a> {
+    match facts.later_primary().map(Why::LaterPrimary) {
+        Some(why) if facts.holds_permit(facts.primary) => {
+            Verdict::act(Order::Close(facts.primary.into()), why)
+        }
+        Some(why) => Wait(why),
+        None => Pass,
+    }
+}
+
 /// Its commits would begin a history that the copy does not share.
 pub(super) fn close_damaged_primary<'a>(facts: &Facts<'a>) -> Verdict<'a> {
     let is_damaged = facts.is(facts.primary, Role::Primary) && !facts.service.has_all_data(facts.primary);
