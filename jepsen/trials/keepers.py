@@ -303,6 +303,17 @@ def a_copied_journal_is_another_keeper(pair: Pair) -> None:
         nft("south", "delete table inet baton-lease-cache.west")
 
 
+def a_clone_that_cannot_reach_its_original_stays_closed(pair: Pair) -> None:
+    pair.world.block("west", 7005, f"ip saddr {ADDRESS['south']}")
+    start_copy(pair, "west", "stranger", True)
+    await_log("stranger-south", "another keeper runs with the same journal")
+    log = (ROOT / "stranger-south.log").read_text()
+    assert "gate=Timed" not in log and "gate=Open" not in log and write("west") == "written", log
+    pair.world.kill("stranger", "south")
+    nft("south", "delete table inet baton-lease-cache.west")
+    pair.world.unblock("west")
+
+
 def a_keeper_gives_way_to_the_clone_that_has_replaced_it(pair: Pair) -> None:
     pair.world.kill("keeper", "east")
     start_copy(pair, "east", "successor", True)
@@ -395,6 +406,7 @@ CHAPTERS: list[Callable[[Pair], None]] = [
     a_person_opens_a_side_when_nobody_can_be_asked,
     a_lost_journal_needs_a_person,
     a_copied_journal_is_another_keeper,
+    a_clone_that_cannot_reach_its_original_stays_closed,
     a_keeper_gives_way_to_the_clone_that_has_replaced_it,
     a_keeper_stays_the_same_at_a_new_address,
     a_lease_can_be_removed,

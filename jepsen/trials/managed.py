@@ -7,9 +7,10 @@ import signal
 import subprocess
 import time
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
-from lab.client import Client
+from lab.client import Client, span_s
 from lab.cluster import Cluster, find_processes
 from lab.postgres import BIN, NEEDS, NEWEST_BIN, TABLE, Postgres, kit_values, make_folder, managed_spec
 from lab.system import Failure, Json, attempt, cpu_seconds, find_pids, run, wait_for
@@ -205,6 +206,54 @@ def promoted_by_hand(shop: Shop) -> None:
     shop.await_whole()
     assert len(PAGES.read_text().splitlines()) == 1, PAGES.read_text()
     assert "a mistake" in shop.cluster.baton("audit", "list")
+
+
+@group.trial(REWINDS)
+def promoted_in_a_cut(shop: Shop) -> None:
+    """No coordinator can reach west, so its keeper must notice the promotion."""
+    shop.manage()
+    local = Client(shop.world, [shop.west], "west", is_witness=True)
+    wait_for("a refusal by the replica", lambda: local.errors)
+    shop.world.cut("west")
+    shop.west.control("promote")
+    wait_for("the fence", lambda: "Connection refused" in local.errors[-1])
+    print(f"the promoted replica took writes for {span_s(local.writes):.1f} s")
+    taken = len(local.writes)
+    shop.world.heal("west")
+    shop.await_page("no failover has accounted for their loss")
+    assert len(local.writes) == taken
+    shop.cluster.baton("service", "discard", "shop", "west", "--reason", "a forgotten tool")
+
+
+def promoted_while_the_primary_is_lost(choice: str, shop: Shop) -> None:
+    """East returns with all of its data, and stays fenced until a person chooses."""
+    shop.manage()
+    shop.cluster.apply("Service", "shop", **{**managed_spec(shop.east, shop.west), "failover": "ask"})
+    shop.cluster.lead_from("north")
+    shop.await_whole()
+    with shop.client.turn:
+        shop.client.await_rows(shop.west)
+        shop.world.power_off("east")
+        shop.await_page("west could take over")
+        with frozen(*shop.world.pids("west", "agent")):
+            shop.west.control("promote")
+            shop.west.run("psql", "-h", "@postgres", "-p", "5433", "-U", "postgres", "-c", "INSERT INTO writes VALUES ('only in west')")
+    shop.await_page("Both stay fenced until you choose")
+    shop.boot("east")
+    wait_for("an answer of east", lambda: "east is stopped" in shop.cluster.baton("service", "show", "shop"))
+    shop.east.control("start")
+    wait_for("the fenced primary", lambda: "east is fenced" in shop.cluster.baton("service", "show", "shop"))
+    assert shop.show()["needs_person"] and not shop.client.side()
+    if choice == "west":
+        shop.move("--accept-loss", "--yes")
+    else:
+        shop.cluster.baton("service", "discard", "shop", "west", "--reason", "a forgotten tool")
+        shop.await_whole()
+    assert ("only in west" in shop.primary.rows()) == (choice == "west")
+
+
+for side in ("east", "west"):
+    group.add(f"choosing-{side}-after-a-promotion-by-hand", partial(promoted_while_the_primary_is_lost, side), REWINDS)
 
 
 @group.trial(REWINDS)

@@ -12,6 +12,7 @@
 //! | What does it do before it ends? | `leaving` |
 //! | What does it report about missing renewals? | `lapses`, `gaps` |
 //! | Does the server listen, and can clients reach it past the protected ports? | `listeners` |
+//! | Has somebody else promoted its replica? | `replica` |
 //! | Which connections of a closed side stay open, and which are reset? | `host`, `processes` |
 
 mod gaps;
@@ -25,6 +26,7 @@ mod observe;
 mod origin;
 mod peer;
 mod processes;
+mod replica;
 mod side;
 mod sources;
 mod table;

@@ -95,6 +95,7 @@ impl Keeper {
             lapses: Vec::new(),
             gaps: Vec::new(),
             is_leaving: false,
+            process: 0,
         }
     }
 

@@ -104,6 +104,12 @@ impl Leader {
         Some(permit.clone())
     }
 
+    /// Whether this report may come from a clone of the keeper that is heard. The caller must neither pass it on nor answer it.
+    pub fn is_contested(&self, report: &Report, now_ms: u64) -> bool {
+        self.heard(&report.status.keeper.region, now_ms)
+            .is_some_and(|(age_ms, earlier)| report.is_contested_by(earlier, age_ms))
+    }
+
     /// Notes a keeper's report. That promises nothing, so it needs no quorum.
     pub fn hear(&mut self, lease: &Lease, mut report: Report, now_ms: u64) {
         let Some(side) = lease.named(&report.status.keeper.region) else { return };

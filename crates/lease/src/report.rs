@@ -5,7 +5,11 @@ use std::net::SocketAddr;
 use baton_plan::stored::since_6;
 use serde::{Deserialize, Serialize};
 
+use crate::RENEW_INTERVAL_MS;
 use crate::permit::{Grant, KeeperId, Permit};
+
+/// A keeper that runs has asked within this time, even if one request was lost.
+const CONTEST_MS: u64 = RENEW_INTERVAL_MS * 5 / 2;
 
 /// The facts about a keeper that rarely change. The log has them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -135,6 +139,19 @@ pub struct Report {
     /// A person is stopping the keeper, so no timed permit should depend on it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_leaving: bool,
+    /// A random number of the keeper's process. Nothing else tells a cloned host from its original.
+    #[serde(default)]
+    pub process: u64,
+}
+
+impl Report {
+    /// Whether a keeper is closed, and another process has just used its journal. It must get no answer.
+    pub fn is_contested_by(&self, earlier: &Report, age_ms: u64) -> bool {
+        !self.status.is_open
+            && age_ms < CONTEST_MS
+            && earlier.process != self.process
+            && earlier.status.keeper.journal == self.status.keeper.journal
+    }
 }
 
 /// A time in which nobody renewed the holder's permit. In [`Report::lapses`], its ports were closed for all of it.

@@ -138,3 +138,15 @@ fn a_new_leader_waits_from_the_last_quorum_unless_it_has_promised_itself() {
     assert_eq!(promises(9000, true), Promises::Running);
     assert_eq!(promises(8000, false), Promises::Running, "this is not the memory with which the term began");
 }
+
+#[test]
+fn a_closed_keeper_gets_no_answer_while_another_process_uses_its_journal() {
+    let Pair { leader, keepers, hosts, now_ms, .. } = Pair::new();
+    let mut clone = keepers[EAST].report(hosts[EAST].clone(), now_ms);
+    clone.process = 7;
+    assert!(!leader.is_contested(&clone, now_ms), "an open keeper has only restarted");
+    clone.status.is_open = false;
+    assert_eq!([0, 2000, 3000].map(|ms| leader.is_contested(&clone, now_ms + ms)), [true, true, false]);
+    clone.process = 0;
+    assert!(!leader.is_contested(&clone, now_ms));
+}

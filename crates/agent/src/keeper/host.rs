@@ -11,6 +11,7 @@ use anyhow::Context;
 use super::lapses::Lapses;
 use super::listeners::{covers, judge_coverage};
 use super::processes::{self, Standby};
+use super::replica::find_activity;
 use super::side::Side;
 use super::{RENEW_INTERVAL, Shared, log_failure};
 use crate::os::connections::{self, Connection};
@@ -80,6 +81,15 @@ fn check_servers(shared: &Shared, senders: &mut Senders) -> anyhow::Result<()> {
         let coverage = judge_coverage(&ports, &protected, &listeners, &processes);
         if shared.sides().get_mut(&service).is_some_and(|side| side.note_coverage(coverage)) {
             shared.news.notify_one();
+        }
+    }
+
+    let replicas =
+        Vec::from_iter(shared.sides().iter().map(|(service, side)| (service.clone(), side.replica_port())));
+    for (service, port) in replicas {
+        let activity = port.and_then(|port| find_activity(port, &listeners, &processes));
+        if let Some(side) = shared.sides().get_mut(&service) {
+            log_failure(&service, side.note_activity(activity));
         }
     }
 

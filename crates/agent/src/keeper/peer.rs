@@ -16,8 +16,8 @@ use tonic::transport::Server;
 use tonic::transport::server::TcpIncoming;
 use tonic::{Request, Response, Status};
 
+use super::Shared;
 use super::sources::ANSWER_TIMEOUT;
-use super::{Shared, now_ms};
 
 const MAX_REQUEST_BYTES: usize = 64 << 10;
 const MAX_CONNECTIONS: usize = 64;
@@ -58,16 +58,22 @@ impl Leases for Shared {
         request: Request<RenewLeasesRequest>,
     ) -> Result<Response<RenewLeasesResponse>, Status> {
         let caller = request.extensions().get().cloned().unwrap_or(Caller::Unsecured);
+        let mut contested = Vec::new();
         let permits = request.into_inner().reports.into_iter().filter_map(|(service, text)| {
             let asking = serde_json::from_str::<Report>(&text).ok()?;
             let keeper = &asking.status.keeper;
             caller.can_be_agent(&keeper.name, region_of(&keeper.region)).then_some(())?;
             let mut sides = self.sides();
-            let own = &mut sides.get_mut(&service)?.keeper;
-            let permit = own.answer(&asking, now_ms()).or_else(|| own.answer_copy(&asking))?;
+            let side = sides.get_mut(&service)?;
+            if side.is_contested(&asking) {
+                contested.push(service);
+                return None;
+            }
+            let permit = side.answer(asking)?;
             Some((service, serde_json::to_string(&permit).ok()?))
         });
-        Ok(Response::new(RenewLeasesResponse { permits: permits.collect(), ..Default::default() }))
+        let permits = permits.collect();
+        Ok(Response::new(RenewLeasesResponse { permits, contested, ..Default::default() }))
     }
 
     async fn watch_leases(

@@ -4,7 +4,7 @@ use std::fs;
 use std::io;
 use std::net::IpAddr;
 use std::os::unix::fs::MetadataExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 pub(super) struct Process {
     folder: PathBuf,
@@ -41,6 +41,17 @@ impl Process {
         self.title.split(' ').next().is_some_and(|program| program.ends_with("docker-proxy"))
             && self.title.contains(" -proto tcp ")
             && self.title.contains(&format!(" -host-port {port} "))
+    }
+
+    /// Whether it is in the keeper's network namespace. Anybody can see that, because each namespace has its own files.
+    pub(super) fn shares_network(&self) -> bool {
+        let inode = |folder: &Path| fs::metadata(folder.join("net/dev")).map(|file| file.ino()).ok();
+        inode(&self.folder) == inode(Path::new("/proc/self"))
+    }
+
+    /// What it does, if it is a child of PostgreSQL.
+    pub(super) fn postgres_job(&self) -> Option<&str> {
+        Some(self.title.strip_prefix("postgres: ")?.rsplit(": ").next()?.trim())
     }
 
     /// The standby to which it sends PostgreSQL's log. Only physical replication has this title, and it can write nothing.

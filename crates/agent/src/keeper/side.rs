@@ -17,9 +17,13 @@ use super::gaps::Gaps;
 use super::journal::{Files, Journal};
 use super::lapses::Lapses;
 use super::origin::{Origin, renounced};
+use super::replica::{Activity, Replica};
 use super::table::{SLOTS, Setting, TIMERS, Table};
 use super::{Config, explain_kernel_error, now_ms};
 use crate::os::connections::Connection;
+
+/// After a restart, the requests of the earlier process may arrive for this long.
+const COPY_MS: u64 = 8000;
 
 /// A timer that was started for a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -61,6 +65,13 @@ pub(super) struct Side {
     answered_ms: [Option<u64>; 2],
     /// When the keeper of each other region last answered.
     peers_ms: BTreeMap<String, u64>,
+    /// The last request of each other keeper that it has answered, and when.
+    requests: BTreeMap<String, (u64, Report)>,
+    /// Tells this process from one with a copy of its journal.
+    process: u64,
+    /// Since when its sources have refused it, because they hear such a process.
+    contested_ms: Option<u64>,
+    replica: Replica,
     pub(super) lapses: Lapses,
     gaps: Gaps,
 }
@@ -119,8 +130,15 @@ impl Side {
         tracing::info!(service, gate = ?setting.0, ports = ?journal.protected, "protects");
         let (lapses, is_open) = (files.read_lapses().unwrap_or_default(), table.is_open().unwrap_or(true));
         let (table, files) = (Some(table), Some(files));
-        let mut side =
-            Side { table, files, origin, setting, lapses, ..Side::of(service, keeper, ports, journal) };
+        let mut side = Side {
+            table,
+            files,
+            origin,
+            setting,
+            lapses,
+            process: fastrand::u64(1..),
+            ..Side::of(service, keeper, ports, journal)
+        };
         // The file may lack the last renewals, so the kernel decides whether a lapse has begun.
         if is_open {
             side.lapses.note_gate(false, side.closing_ms(), now_ms());
@@ -158,6 +176,10 @@ impl Side {
             started_ms: now_ms(),
             answered_ms: [None; 2],
             peers_ms: BTreeMap::new(),
+            requests: BTreeMap::new(),
+            process: 0,
+            contested_ms: None,
+            replica: Replica::Unseen,
             lapses: Lapses::default(),
             gaps: Gaps::default(),
         }
@@ -286,9 +308,37 @@ impl Side {
         Ok(())
     }
 
-    /// Opens the side if a person asks for that, and no source can be asked.
+    /// Whether a permit opens its server for reading only.
+    fn is_follower(&self, permit: &Permit) -> bool {
+        permit.side_of(self.keeper.id()).is_some_and(|side| permit.followers.contains(side))
+            && permit.grant != Grant::Released
+    }
+
+    /// The port of its server, if that should be a replica of a managed service.
+    pub(super) fn replica_port(&self) -> Option<u16> {
+        self.server_port.filter(|_| {
+            self.is_enforced() && self.keeper.permit().is_some_and(|permit| self.is_follower(permit))
+        })
+    }
+
+    /// Closes a replica that has become a primary without the permit.
+    pub(super) fn note_activity(&mut self, activity: Option<Activity>) -> anyhow::Result<()> {
+        self.replica = self.replica_port().map_or(Replica::Unseen, |_| self.replica.after(activity));
+        if self.replica == Replica::Promoted && self.is_open() {
+            let service = &self.service;
+            tracing::error!(
+                service,
+                "fences the replica, because it was promoted outside of Baton; to fail over without a leader, run `baton keeper open {service}`"
+            );
+            self.set((Gate::Closed, None))?;
+        }
+        Ok(())
+    }
+
+    /// Opens the side if a person asks for that, and no source can be asked. The other keepers have nothing against an open follower.
     pub(super) fn follow_request(&mut self) -> anyhow::Result<()> {
-        let is_alone = !self.hears(Source::Leader) && !self.hears(Source::Peers);
+        let is_alone =
+            !self.hears(Source::Leader) && (!self.hears(Source::Peers) || self.replica_port().is_some());
         if let Some(opening) = self.files.as_ref().and_then(|files| files.take_request()).filter(|_| is_alone)
         {
             tracing::warn!(
@@ -297,7 +347,7 @@ impl Side {
                 "opens the ports without a lease"
             );
             self.set((Gate::Open, None))?;
-            self.journal.opening = Some(opening);
+            (self.journal.opening, self.replica) = (Some(opening), Replica::Released);
             self.store(self.journal.clone())?;
         }
         Ok(())
@@ -386,10 +436,34 @@ impl Side {
         host.missed = self.keeper.peers().map(|peer| peer.region.clone()).filter(is_missed).collect();
         host.misses_peer = !host.missed.is_empty();
         let mut report = self.keeper.report(host, now_ms());
+        report.process = self.process;
         (report.lapses, report.gaps) = (self.lapses.report(now_ms()), self.gaps.report(now_ms()));
         // The permit of a server that has stopped must still be able to run out.
         report.is_leaving = is_leaving && (report.status.is_listening || !self.has_newest_log());
         report
+    }
+
+    /// Whether this request may come from a clone of another keeper.
+    pub(super) fn is_contested(&self, asking: &Report) -> bool {
+        let last = self.requests.get(&asking.status.keeper.region);
+        last.is_some_and(|(at_ms, earlier)| asking.is_contested_by(earlier, now_ms() - at_ms))
+    }
+
+    /// Answers another keeper, or one that asks whether it is a copy of this one.
+    pub(super) fn answer(&mut self, asking: Report) -> Option<Permit> {
+        let Some(permit) = self.keeper.answer(&asking, now_ms()) else {
+            return self.keeper.answer_copy(&asking);
+        };
+        self.requests.insert(asking.status.keeper.region.clone(), (now_ms(), asking));
+        Some(permit)
+    }
+
+    /// Notes that a source has refused it. If that goes on, the other process is the original.
+    pub(super) fn note_contest(&mut self) -> anyhow::Result<()> {
+        if now_ms() < *self.contested_ms.get_or_insert(now_ms()) + COPY_MS || self.is_open() {
+            return Ok(());
+        }
+        self.give_way("another keeper runs with the same journal")
     }
 
     /// As [`Side::accept`], once enough keepers have given this answer to the request.
@@ -414,9 +488,10 @@ impl Side {
     ) -> anyhow::Result<bool> {
         let facts = |side: &Side| (side.keeper.clone(), side.is_open(), side.hears(source));
         let before = facts(self);
-        self.answered_ms[source as usize] = Some(now_ms());
+        (self.answered_ms[source as usize], self.contested_ms) = (Some(now_ms()), None);
         if matches!(source, Source::Leader) {
             self.lapses.note_leader();
+            self.replica = self.replica.after_leader();
         }
         self.follow(permit, timer)?;
         Ok(facts(self) != before)
@@ -430,7 +505,7 @@ impl Side {
     fn follow(&mut self, permit: Permit, timer: Option<Timer>) -> anyhow::Result<()> {
         let is_later = self.keeper.permit().is_some_and(|own| own.number < permit.number);
         if is_later && self.is_enforced() && self.origin.is_replaced(self.keeper.id(), &permit) {
-            self.give_way()?;
+            self.give_way("a keeper with the same journal has replaced it")?;
         }
         // A later request may have restarted the slot.
         let timer = timer.filter(|timer| self.timers[usize::from(timer.slot)] == Some(*timer));
@@ -439,6 +514,11 @@ impl Side {
             !is_new && timer.zip(self.timer()).is_some_and(|(own, used)| own.began_ms < used.began_ms);
         let gate = self.keeper.judge(&permit, timer.map(|timer| timer.lasts_ms), self.setting.0);
         if let Some(gate) = gate.filter(|_| !is_overtaken) {
+            let gate = if self.replica == Replica::Promoted && self.is_follower(&permit) {
+                Gate::Closed
+            } else {
+                gate
+            };
             let setting = (gate, timer.filter(|_| gate == Gate::Timed).map(|timer| timer.slot));
             if let Some(used) = self.timer().filter(|_| setting != self.setting) {
                 self.gaps.note_answer(used.began_ms, now_ms());
@@ -457,14 +537,11 @@ impl Side {
         Ok(())
     }
 
-    /// Becomes another keeper, because a copy of its journal has taken its place while it was away.
-    fn give_way(&mut self) -> anyhow::Result<()> {
+    /// Becomes another keeper, because one with the same journal has its place.
+    fn give_way(&mut self, why: &str) -> anyhow::Result<()> {
         self.set((Gate::Closed, None))?;
-        self.store(renounced(
-            &self.service,
-            &self.journal,
-            "a keeper with the same journal has replaced it",
-        )?)?;
+        self.store(renounced(&self.service, &self.journal, why)?)?;
+        self.contested_ms = None;
         let mut id = self.keeper.id().clone();
         id.journal.clone_from(&self.journal.id);
         self.keeper = Keeper::start(id, self.journal.permit.clone(), now_ms());

@@ -186,6 +186,11 @@ async fn ask(shared: Arc<Shared>, link: Arc<Link>, request: Arc<Request>) {
     if response.sides.is_some() && response.sides != *shared.leased.borrow() {
         shared.leased.send_replace(response.sides);
     }
+    for service in response.contested {
+        if let Some(side) = shared.sides().get_mut(&service) {
+            log_failure(&service, side.note_contest());
+        }
+    }
     for (service, text) in response.permits {
         if let Ok(permit) = serde_json::from_str(&text)
             && let Some((side, renewal)) = shared.sides().get_mut(&service).zip(renewals.get(&service))

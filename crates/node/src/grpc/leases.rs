@@ -53,10 +53,12 @@ impl LeasesService {
         }
         let reports =
             request.reports.iter().map(|(service, text)| Ok((service, read_report(&caller, text)?)));
-        let reports: Vec<_> = reports.collect::<Result<_, Status>>()?;
+        let mut reports: Vec<_> = reports.collect::<Result<_, Status>>()?;
         let term = self.leader_term.borrow().clone();
         if let Some(term) = term {
-            reports.iter().for_each(|(service, report)| keepers::hear(&term, service, report.clone()));
+            let contested =
+                reports.extract_if(.., |(service, report)| !keepers::hear(&term, service, report.clone()));
+            response.contested.extend(contested.map(|(service, _)| service.clone()));
             let region =
                 request.region.as_ref().or(reports.first().map(|(_, one)| &one.status.keeper.region));
             if let Some(region) = region.filter(|region| !request.can_watch && is_region(region)) {

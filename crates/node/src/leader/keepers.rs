@@ -64,18 +64,23 @@ fn with_leader<T>(
     })
 }
 
-/// Notes the report of a keeper, before any quorum has been asked.
-pub(crate) fn hear(term: &LeaderTerm, service: &str, report: Report) {
+/// Notes the report of a keeper, before any quorum has been asked. False if it may come from a clone, which gets no answer.
+pub(crate) fn hear(term: &LeaderTerm, service: &str, report: Report) -> bool {
     with_leader(term, service, |state, lease, leader, now_ms| {
+        if leader.is_contested(&report, now_ms) {
+            return false;
+        }
         // Its report would hide the new host's keeper. It still gets the permit that closes the old server.
         if state.is_former_keeper(service, &report.status.keeper) {
-            return;
+            return true;
         }
         if !lease.seen().keepers.iter().flatten().any(|known| *known == report.status) {
             term.keepers.news.notify_one();
         }
         leader.hear(lease, report, now_ms);
-    });
+        true
+    })
+    .unwrap_or(true)
 }
 
 /// The permit of a service. The caller has made a linearizable read since the request came.

@@ -1,0 +1,90 @@
+//! Notices a PostgreSQL replica that somebody else promotes. In a region that is cut off, nothing else can fence it.
+
+use std::fs;
+
+use super::processes::Process;
+use crate::os::connections::Connection;
+
+/// What the processes of a server show.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Activity {
+    Replicates,
+    Writes,
+}
+
+/// What the keeper knows of its server since the side became a follower.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Replica {
+    /// It has not received a log. A logical replica writes all the time.
+    Unseen,
+    Replicating,
+    Promoted,
+    /// A person has opened the side, and may promote it until a leader answers.
+    Released,
+}
+
+impl Replica {
+    pub(super) fn after(self, activity: Option<Activity>) -> Replica {
+        match (self, activity) {
+            (Replica::Released, _) => self,
+            (_, Some(Activity::Replicates)) => Replica::Replicating,
+            (Replica::Replicating, Some(Activity::Writes)) => Replica::Promoted,
+            _ => self,
+        }
+    }
+
+    pub(super) fn after_leader(self) -> Replica {
+        if self == Replica::Released { Replica::Unseen } else { self }
+    }
+}
+
+/// `None` unless the port belongs to the only PostgreSQL server of its user, because the keeper may not see who has a socket.
+pub(super) fn find_activity(port: u16, listeners: &[Connection], processes: &[Process]) -> Option<Activity> {
+    let user = listeners.iter().find(|listener| listener.local.port() == port)?.user;
+    let own = processes.iter().filter(|process| process.user == user);
+    let jobs = own.filter_map(|process| process.postgres_job().filter(|_| process.shares_network()));
+    let activity = activity_of(&Vec::from_iter(jobs))?;
+    (activity == Activity::Replicates || is_postgres(port)).then_some(activity)
+}
+
+fn activity_of(jobs: &[&str]) -> Option<Activity> {
+    if jobs.iter().filter(|job| **job == "background writer").count() != 1 {
+        None
+    } else if jobs.contains(&"walwriter") {
+        Some(Activity::Writes)
+    } else {
+        jobs.iter().any(|job| job.starts_with("walreceiver")).then_some(Activity::Replicates)
+    }
+}
+
+/// PostgreSQL names its Unix socket after its port.
+fn is_postgres(port: u16) -> bool {
+    let name = format!(".s.PGSQL.{port}\n");
+    fs::read("/proc/net/unix").is_ok_and(|sockets| String::from_utf8_lossy(&sockets).contains(&name))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Activity::{Replicates, Writes};
+    use super::*;
+
+    #[test]
+    fn only_a_single_server_shows_its_activity() {
+        let replica = ["background writer", "startup recovering 0001", "walreceiver streaming 0/3000148"];
+        let primary = ["background writer", "walwriter"];
+        assert_eq!(activity_of(&replica), Some(Replicates));
+        assert_eq!(activity_of(&primary), Some(Writes));
+        assert_eq!(activity_of(&replica[..2]), None);
+        assert_eq!(activity_of(&[&replica[..], &primary].concat()), None);
+    }
+
+    #[test]
+    fn a_server_is_promoted_only_if_it_has_replicated_and_no_person_has_opened_it() {
+        let play = |first, seen: &[Option<Activity>]| seen.iter().copied().fold(first, Replica::after);
+        let promotion = [Some(Replicates), None, Some(Writes), None];
+        assert_eq!(play(Replica::Unseen, &promotion), Replica::Promoted);
+        assert_eq!(play(Replica::Unseen, &promotion[1..]), Replica::Unseen);
+        assert_eq!(play(Replica::Released, &promotion).after_leader(), Replica::Unseen);
+        assert_eq!(play(Replica::Promoted, &promotion[..1]), Replica::Replicating);
+    }
+}
