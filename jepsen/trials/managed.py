@@ -237,7 +237,7 @@ def promoted_while_the_primary_is_lost(choice: str, shop: Shop) -> None:
         shop.await_page("west could take over")
         with frozen(*shop.world.pids("west", "agent")):
             shop.west.control("promote")
-            shop.west.run("psql", "-h", "@postgres", "-p", "5433", "-U", "postgres", "-c", "INSERT INTO writes VALUES ('only in west')")
+            shop.west.run("psql", "-h", "@postgres", "-p", "5433", "-U", "postgres", "-c", "INSERT INTO writes VALUES ('only-west')")
     shop.await_page("Both stay fenced until you choose")
     shop.boot("east")
     wait_for("an answer of east", lambda: "east is stopped" in shop.cluster.baton("service", "show", "shop"))
@@ -249,7 +249,7 @@ def promoted_while_the_primary_is_lost(choice: str, shop: Shop) -> None:
     else:
         shop.cluster.baton("service", "discard", "shop", "west", "--reason", "a forgotten tool")
         shop.await_whole()
-    assert ("only in west" in shop.primary.rows()) == (choice == "west")
+    assert ("only-west" in shop.primary.rows()) == (choice == "west")
 
 
 for side in ("east", "west"):
