@@ -237,12 +237,13 @@ fn load(folder: Folder) -> Result<LoadedCredentials, Error> {
     for warning in folder.key_warnings() {
         tracing::warn!("{warning}");
     }
-    let root = roots(&folder.read(ROOT)?)?;
+    let root_text = folder.read(ROOT)?;
+    let root = roots(&root_text)?;
     let chain = parse_chain(CERTIFICATE, &folder.read(CERTIFICATE)?)?;
     let first =
         chain.first().ok_or_else(|| unusable_error(format!("there is no certificate in {CERTIFICATE}")))?;
     let own = VerifiedIdentity::read(first)?;
-    let last_root_s = parse_chain(ROOT, &folder.read(ROOT)?)?.iter().filter_map(ends_s).max();
+    let last_root_s = parse_chain(ROOT, &root_text)?.iter().filter_map(ends_s).max();
     let authority_ends_s = chain.iter().skip(1).filter_map(ends_s).chain(last_root_s).min();
     let key = || {
         PrivateKeyDer::from_pem_slice(folder.read(KEY)?.as_bytes())
