@@ -81,6 +81,8 @@ pub(crate) struct Ledger {
     announced_ms: u64,
     /// Since when only servers that somebody else has made primaries have committed.
     stray_since_ms: Option<u64>,
+    /// Such a server has committed, and no primary that Baton can ask has since.
+    has_later_primary: bool,
     /// The time of all commits that are lost.
     pub(crate) lost_ms: u64,
     /// How often an import has crashed a copy.
@@ -146,13 +148,21 @@ impl World {
     /// A primary that restarts with older data can pass its old position while further faults hide it.
     fn may_hide_loss(&self) -> bool {
         let has_restarted = self.has(|fault| matches!(fault, Fault::OlderDiskAndRestart(_)));
-        self.story.len() > 2 && (has_restarted || self.ledger.has_changed_before_start)
+        let has_unseen_start = self.has(|fault| matches!(fault, Fault::CrashAndRecover(_)))
+            && self.has_lost_data()
+            && !self.state.rules().doubts_unseen_starts()
+            && !self.ledger.is_strict;
+        self.story.len() > 2 && (has_restarted || self.ledger.has_changed_before_start || has_unseen_start)
     }
 
     pub(crate) fn judge_commit(&mut self, commit: Commit) {
         let side = commit.side;
         if commit.is_stray {
-            self.ledger.stray_since_ms.get_or_insert(commit.at_ms);
+            // A commit just before the keeper follows a fence shows only in the next `follow`.
+            if self.state.managed("shop", self.now()).is_some_and(|service| service.is_open(REGIONS[side])) {
+                self.ledger.stray_since_ms.get_or_insert(commit.at_ms);
+            }
+            self.ledger.has_later_primary = true;
             // A person has made its data count, and no `promote` was needed.
             if self.ledger.has_accepted_loss
                 && self.state.managed("shop", self.now()).and_then(|one| one.primary()) == Some(REGIONS[side])
@@ -167,6 +177,7 @@ impl World {
             };
             return self.require(!is_late, Harm::StrayWriter);
         }
+        self.ledger.has_later_primary &= !self.reaches_leader(side) || self.hosts[side].agent.is_dead;
         if let Some(since_ms) = self.ledger.stray_since_ms.take()
             && let [
                 (_, Fault::PowerOff(0) | Fault::Cut(0) | Fault::KillKeeper(0)),
@@ -354,10 +365,9 @@ impl World {
             let is_close = !self.ledger.is_beyond_objective(&server.log, self.rpo_ms());
             lives && works && is_fit && is_close && service.can_open(REGIONS[side])
         };
-        // Only a person may give up the newest commits.
-        let has_later_primary = self.ledger.stray_since_ms.is_some();
+        // Only a person may give up what seem to be the newest commits.
         is_fenced
-            && !has_later_primary
+            && !self.ledger.has_later_primary
             && !self.is_paused("shop")
             && !self.hides_loss()
             && self.members().any(is_candidate)

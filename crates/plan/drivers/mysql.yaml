@@ -1,5 +1,6 @@
 # The driver `mysql`. Its code is in the crate `drivers`.
 native: true
+read-only-start: true
 params:
   port: {type: integer, min: 1, max: 65535, default: 3306, description: "The port of the server."}
   config: {type: string, pattern: "(/.+)?", default: "", description: "The file with which the server starts, such as /etc/mysql/shop.cnf. Default: the server's usual files."}

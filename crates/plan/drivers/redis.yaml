@@ -1,6 +1,7 @@
 # The driver `redis`, which also serves Valkey. Its code is in the crate `drivers`.
 native: true
 sentinel: true
+read-only-start: true
 params:
   port: {type: integer, min: 1, max: 65535, default: 6379, description: "The port of the server."}
   config: {type: string, pattern: "(/.+)?", default: "", description: "The file with which the server starts, such as /etc/redis/cache.conf. Default: the package's."}

@@ -374,6 +374,8 @@ changes! {
     UNAPPLIED_WRITES = 8 => times_unapplied_writes;
     /// After the fence, the pilot chooses the next primary, and the guard only checks. A failover outlasts a pause, and its promotion proves its announcement.
     SUCCESSION = 8 => has_succession;
+    /// A primary that was starting, and then shows files without its data, may have taken writes in between.
+    UNSEEN_STARTS = 8 => doubts_unseen_starts;
     /// A side that gets another host is another server. No commit that the earlier one could confirm counts for it.
     NUMBERED_SERVERS = 8 => numbers_servers;
     /// A primary whose log differs from the one that it has shown has lost data, whatever its position is.

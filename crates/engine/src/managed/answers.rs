@@ -21,6 +21,8 @@ pub(crate) struct Surroundings {
     pub(crate) unserved_ms: u64,
     /// A stopped server reports all of its whole writes.
     pub(crate) has_exact_end: bool,
+    /// A server that is starting may take writes before its next answer.
+    pub(crate) may_start_writing: bool,
 }
 
 impl StatusFailure {
@@ -85,7 +87,7 @@ impl ManagedState {
         &mut self,
         region: &str,
         answer: Result<Status, String>,
-        Surroundings { is_open, unserved_ms, has_exact_end }: Surroundings,
+        Surroundings { is_open, unserved_ms, has_exact_end, may_start_writing }: Surroundings,
         asked: Stamp,
         now: Stamp,
         rules: Rules,
@@ -101,7 +103,13 @@ impl ManagedState {
         };
         self.note_election(region, &status, now.time_ms);
         let Some(side) = self.sides.get_mut(region) else { return };
-        side.note_answer(&status, self.history.newest(), asked, now, rules);
+        let (newest, was_starting) =
+            (self.history.newest(), side.status.as_ref().is_some_and(|old| old.role == Role::Starting));
+        // An answer of a starting server has no position, with which the next one could be compared.
+        if may_start_writing && was_starting && status.role == Role::Stopped && status.position < newest {
+            side.idle = None;
+        }
+        side.note_answer(&status, newest, asked, now, rules);
         let is_primary = self.primary.as_deref() == Some(region);
         let has_clients = match &status.traffic {
             Some(traffic) => side.share.is_in() == Some(true) && traffic.errors < traffic.requests.max(1),

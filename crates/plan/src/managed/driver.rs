@@ -28,6 +28,8 @@ pub enum Capability {
     Restart,
     /// Agents can name its servers to the clients of Sentinel.
     Sentinel,
+    /// Each server starts as a replica, so a start alone takes no write.
+    ReadOnlyStart,
 }
 
 impl Driver {
@@ -93,7 +95,12 @@ mod tests {
             let file = read(&format!("uses: {name}"));
             let of_0_7 = Managed { driver: None, ..file.clone() };
             let of_0_6 = Managed { examine: None, ..of_0_7.clone() };
-            for capability in [Capability::ExactPosition, Capability::Restart, Capability::Sentinel] {
+            for capability in [
+                Capability::ExactPosition,
+                Capability::Restart,
+                Capability::Sentinel,
+                Capability::ReadOnlyStart,
+            ] {
                 assert_eq!(of_0_7.can(capability), file.can(capability), "{name} {capability:?}");
             }
             assert!(of_0_6.has_outdated_driver() && !of_0_6.can(Capability::ExactPosition), "{name}");

@@ -12,6 +12,7 @@ pub(super) fn had_capability(file: &Managed, capability: Capability) -> bool {
     };
     match capability {
         Capability::Sentinel => has_values(OF_REDIS),
+        Capability::ReadOnlyStart => has_values(OF_REDIS_AND_MYSQL),
         // Only the drivers of release 0.6 lack these, and they had no `examine`.
         Capability::ExactPosition | Capability::Restart => {
             file.examine.is_some() || !has_values(OF_POSTGRES) && !has_values(OF_REDIS_AND_MYSQL)

@@ -21,6 +21,7 @@ impl State {
         let surroundings = Surroundings {
             is_open: service.file.has_data() && service.is_open(region),
             unserved_ms: service.unserved_after_ms(region, answer.as_ref().ok()),
+            may_start_writing: rules.doubts_unseen_starts() && !service.file.can(Capability::ReadOnlyStart),
             has_exact_end: match rules.stores_drivers() {
                 true => service.file.can(Capability::ExactPosition),
                 false => service.file.has_verbs_of_0_7(),

@@ -75,8 +75,10 @@ impl Driver {
 
     /// The form in which a service stores it.
     pub(super) fn stored(&self) -> managed::Driver {
-        let sentinel = self.file.child_node("sentinel").map(|_| Capability::Sentinel);
-        managed::Driver::new(Some(self.name), sentinel.as_slice())
+        let keys = [("sentinel", Capability::Sentinel), ("read-only-start", Capability::ReadOnlyStart)];
+        let further =
+            keys.into_iter().filter_map(|(key, capability)| self.file.child_node(key).map(|_| capability));
+        managed::Driver::new(Some(self.name), &Vec::from_iter(further))
     }
 
     /// Whether each of its sides is a cluster.
