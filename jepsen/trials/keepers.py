@@ -306,6 +306,8 @@ def a_copied_journal_is_another_keeper(pair: Pair) -> None:
 def a_clone_that_cannot_reach_its_original_stays_closed(pair: Pair) -> None:
     pair.world.block("west", 7005, f"ip saddr {ADDRESS['south']}")
     start_copy(pair, "west", "stranger", True)
+    for region in REGIONS:
+        pair.cluster.lead_from(region)
     await_log("stranger-south", "another keeper runs with the same journal")
     log = (ROOT / "stranger-south.log").read_text()
     assert "gate=Timed" not in log and "gate=Open" not in log and write("west") == "written", log

@@ -96,6 +96,7 @@ impl Keeper {
             gaps: Vec::new(),
             is_leaving: false,
             process: 0,
+            is_new: false,
         }
     }
 

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::lease::Lease;
 use crate::permit::{Grant, Permit};
-use crate::report::{Fault, Lapse, Report, Status};
+use crate::report::{Doubt, Fault, Lapse, Report, Status};
 use crate::sides::{PerSide, Side, Sides, region_of};
 use crate::{CONFIRM_TIMEOUT_MS, HEARD_TIMEOUT_MS, MARGIN_MS, RENEW_INTERVAL_MS};
 
@@ -104,10 +104,9 @@ impl Leader {
         Some(permit.clone())
     }
 
-    /// Whether this report may come from a clone of the keeper that is heard. The caller must neither pass it on nor answer it.
-    pub fn is_contested(&self, report: &Report, now_ms: u64) -> bool {
-        self.heard(&report.status.keeper.region, now_ms)
-            .is_some_and(|(age_ms, earlier)| report.is_contested_by(earlier, age_ms))
+    /// Whether this report may come from a clone. The caller must then neither pass it on nor answer it.
+    pub fn doubt(&self, report: &Report, now_ms: u64) -> Option<Doubt> {
+        report.doubt(self.heard(&report.status.keeper.region, now_ms), now_ms.saturating_sub(self.began_ms))
     }
 
     /// Notes a keeper's report. That promises nothing, so it needs no quorum.

@@ -20,7 +20,7 @@ pub use keeper::{Answers, Gate, Keeper};
 pub use leader::{Leader, Observation, Promises};
 pub use lease::{Lease, Ports, Progress};
 pub use permit::{Grant, KeeperId, Permit};
-pub use report::{Coverage, Fault, Lapse, Opening, Report, Status};
+pub use report::{Coverage, Doubt, Fault, Lapse, Opening, Report, Status};
 pub use sides::{PerSide, Side, Sides, member_name, region_of};
 
 /// How often a keeper asks the leader and the other keepers.

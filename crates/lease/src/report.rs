@@ -142,15 +142,32 @@ pub struct Report {
     /// A random number of the keeper's process. Nothing else tells a cloned host from its original.
     #[serde(default)]
     pub process: u64,
+    /// Its side has been closed since that process started, as after a boot.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_new: bool,
+}
+
+/// Why a source neither notes nor answers a report.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Doubt {
+    /// The source has only just started, so it would not know of an original.
+    TooEarly,
+    /// Another process has just used the same journal.
+    Contested,
 }
 
 impl Report {
-    /// Whether a keeper is closed, and another process has just used its journal. It must get no answer.
-    pub fn is_contested_by(&self, earlier: &Report, age_ms: u64) -> bool {
-        !self.status.is_open
-            && age_ms < CONTEST_MS
-            && earlier.process != self.process
-            && earlier.status.keeper.journal == self.status.keeper.journal
+    /// Whether it may come from a clone. `last` is the source's last report for the same side, with its age.
+    pub fn doubt(&self, last: Option<(u64, &Report)>, listened_ms: u64) -> Option<Doubt> {
+        let is_twin = |last: &Report| {
+            last.process != self.process && last.status.keeper.journal == self.status.keeper.journal
+        };
+        match last {
+            _ if !self.is_new => None,
+            Some((age_ms, last)) => (age_ms < CONTEST_MS && is_twin(last)).then_some(Doubt::Contested),
+            None => (listened_ms < CONTEST_MS / 2).then_some(Doubt::TooEarly),
+        }
     }
 }
 

@@ -140,13 +140,13 @@ fn a_new_leader_waits_from_the_last_quorum_unless_it_has_promised_itself() {
 }
 
 #[test]
-fn a_closed_keeper_gets_no_answer_while_another_process_uses_its_journal() {
+fn a_new_keeper_gets_no_answer_while_another_process_may_use_its_journal() {
     let Pair { leader, keepers, hosts, now_ms, .. } = Pair::new();
     let mut clone = keepers[EAST].report(hosts[EAST].clone(), now_ms);
     clone.process = 7;
-    assert!(!leader.is_contested(&clone, now_ms), "an open keeper has only restarted");
-    clone.status.is_open = false;
-    assert_eq!([0, 2000, 3000].map(|ms| leader.is_contested(&clone, now_ms + ms)), [true, true, false]);
-    clone.process = 0;
-    assert!(!leader.is_contested(&clone, now_ms));
+    assert_eq!(leader.doubt(&clone, now_ms), None, "an open keeper has only restarted");
+    clone.is_new = true;
+    let doubts = |leader: &Leader| [0, 2000, 3000].map(|ms| leader.doubt(&clone, now_ms + ms));
+    assert_eq!(doubts(&leader), [Some(Doubt::Contested), Some(Doubt::Contested), None]);
+    assert_eq!(doubts(&Leader::new(now_ms)), [Some(Doubt::TooEarly), None, None]);
 }

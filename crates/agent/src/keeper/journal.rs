@@ -11,7 +11,7 @@ use std::time::{Duration, SystemTime};
 use std::{fs, io};
 
 use anyhow::{Context, bail, ensure};
-use baton_lease::{Gate, Grant, Opening, Permit, region_of};
+use baton_lease::{Gate, Grant, HEARD_TIMEOUT_MS, Opening, Permit, RENEW_INTERVAL_MS, region_of};
 use baton_plan::stored;
 use baton_storage::codec::{self, Record};
 use baton_storage::file::{named, sync_folder, write_durably};
@@ -24,8 +24,8 @@ use super::origin::Origin;
 use super::table::Table;
 use super::{Config, explain_kernel_error, now_ms};
 
-/// How long a keeper may take to find a request to open a side.
-const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a keeper may take to find a request to open a side, and to miss a leader that has just been lost.
+const OPEN_TIMEOUT: Duration = Duration::from_millis(HEARD_TIMEOUT_MS + 3 * RENEW_INTERVAL_MS);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const MAX_REASON_BYTES: usize = 1000;
 const SPARE_BYTES: usize = 4096;
@@ -77,13 +77,24 @@ pub(super) struct Files {
     /// In wall time. It decides nothing about the lease, so it is not synced.
     lapses: PathBuf,
     origin: PathBuf,
+    /// The port of a replica that the keeper watches. Only a leader could name it after a restart.
+    replica: PathBuf,
 }
 
 impl Files {
     pub(super) fn of(data_dir: &Path, service: &str) -> Files {
-        let [journal, spare, request, lapses, origin] = ["lease", "spare", "open", "lapses", "origin"]
-            .map(|ending| data_dir.join(format!("{service}.{ending}")));
-        Files { folder: data_dir.to_owned(), journal, spare: Mutex::new(spare), request, lapses, origin }
+        let [journal, spare, request, lapses, origin, replica] =
+            ["lease", "spare", "open", "lapses", "origin", "replica"]
+                .map(|ending| data_dir.join(format!("{service}.{ending}")));
+        Files {
+            folder: data_dir.to_owned(),
+            journal,
+            spare: Mutex::new(spare),
+            request,
+            lapses,
+            origin,
+            replica,
+        }
     }
 
     pub(super) fn read(&self) -> anyhow::Result<Option<Journal>> {
@@ -137,6 +148,17 @@ impl Files {
         let write = || overwrite(&self.origin, &serde_json::to_vec(origin)?)?.sync_all();
         if self.read_origin().as_ref() != Some(origin) && write().is_err() {
             let _ = fs::remove_file(&self.origin);
+        }
+    }
+
+    pub(super) fn read_replica(&self) -> Option<u16> {
+        fs::read_to_string(&self.replica).ok()?.parse().ok()
+    }
+
+    pub(super) fn write_replica(&self, port: Option<u16>) -> io::Result<()> {
+        match port {
+            Some(port) => overwrite(&self.replica, port.to_string().as_bytes()).map(drop),
+            None => fs::remove_file(&self.replica),
         }
     }
 
@@ -290,16 +312,22 @@ pub async fn open(data_dir: &Path, service: &str, operator: String, reason: Stri
     let files = Files::of(data_dir, service);
     files.require_permit(service)?;
     let opening = Opening::new(operator, reason, SystemTime::UNIX_EPOCH.elapsed()?.as_millis().try_into()?);
-    write_durably(&files.request, &serde_json::to_vec(&opening)?)?;
-    // The keeper runs as another user, and only the directory keeps others out.
-    let _ = fs::set_permissions(&files.request, Permissions::from_mode(0o644));
+    let mut requests = 0;
     for _ in 0..OPEN_TIMEOUT.as_millis() / POLL_INTERVAL.as_millis() {
+        // The keeper drops a request while it still counts a source as heard.
+        if requests == 0 || !files.request.exists() {
+            write_durably(&files.request, &serde_json::to_vec(&opening)?)?;
+            // The keeper runs as another user, and only the directory keeps others out.
+            let _ = fs::set_permissions(&files.request, Permissions::from_mode(0o644));
+            requests += 1;
+        }
         tokio::time::sleep(POLL_INTERVAL).await;
         if files.read()?.is_some_and(|journal| journal.opening.as_ref() == Some(&opening)) {
+            files.take_request();
             return Ok(());
         }
     }
-    if files.take_request().is_some() {
+    if files.take_request().is_some() && requests == 1 {
         bail!("no keeper of {service} runs on {}; start it, and try again", data_dir.display());
     }
     bail!(

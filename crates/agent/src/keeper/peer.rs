@@ -8,7 +8,7 @@ use std::sync::Arc;
 use baton_api::leases_server::{Leases, LeasesServer};
 use baton_api::{RenewLeasesRequest, RenewLeasesResponse, WatchLeasesRequest, WatchLeasesResponse};
 use baton_identity::accept::{Caller, accept};
-use baton_lease::{Report, region_of};
+use baton_lease::{Doubt, Report, region_of};
 use futures::{Stream, StreamExt};
 use rustix::net::{Shutdown, shutdown};
 use tokio::net::{TcpListener, TcpStream};
@@ -65,8 +65,8 @@ impl Leases for Shared {
             caller.can_be_agent(&keeper.name, region_of(&keeper.region)).then_some(())?;
             let mut sides = self.sides();
             let side = sides.get_mut(&service)?;
-            if side.is_contested(&asking) {
-                contested.push(service);
+            if let Some(doubt) = side.doubt(&asking) {
+                contested.extend((doubt == Doubt::Contested).then_some(service));
                 return None;
             }
             let permit = side.answer(asking)?;

@@ -12,29 +12,40 @@ pub(super) enum Activity {
     Writes,
 }
 
-/// What the keeper knows of its server since the side became a follower.
+/// What the keeper knows of its server since the side became a follower. The number is the server's port.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Replica {
     /// It has not received a log. A logical replica writes all the time.
     Unseen,
-    Replicating,
-    Promoted,
+    Replicating(u16),
+    Promoted(u16),
     /// A person has opened the side, and may promote it until a leader answers.
     Released,
 }
 
 impl Replica {
-    pub(super) fn after(self, activity: Option<Activity>) -> Replica {
+    pub(super) fn after(self, port: u16, activity: Option<Activity>) -> Replica {
         match (self, activity) {
             (Replica::Released, _) => self,
-            (_, Some(Activity::Replicates)) => Replica::Replicating,
-            (Replica::Replicating, Some(Activity::Writes)) => Replica::Promoted,
+            (_, Some(Activity::Replicates)) => Replica::Replicating(port),
+            (Replica::Replicating(_), Some(Activity::Writes)) => Replica::Promoted(port),
             _ => self,
         }
     }
 
     pub(super) fn after_leader(self) -> Replica {
         if self == Replica::Released { Replica::Unseen } else { self }
+    }
+
+    pub(super) fn port(self) -> Option<u16> {
+        match self {
+            Replica::Replicating(port) | Replica::Promoted(port) => Some(port),
+            Replica::Unseen | Replica::Released => None,
+        }
+    }
+
+    pub(super) fn is_promoted(self) -> bool {
+        matches!(self, Replica::Promoted(_))
     }
 }
 
@@ -80,11 +91,13 @@ mod tests {
 
     #[test]
     fn a_server_is_promoted_only_if_it_has_replicated_and_no_person_has_opened_it() {
-        let play = |first, seen: &[Option<Activity>]| seen.iter().copied().fold(first, Replica::after);
+        let play = |first, seen: &[Option<Activity>]| {
+            seen.iter().copied().fold(first, |last: Replica, activity| last.after(1, activity))
+        };
         let promotion = [Some(Replicates), None, Some(Writes), None];
-        assert_eq!(play(Replica::Unseen, &promotion), Replica::Promoted);
+        assert_eq!(play(Replica::Unseen, &promotion), Replica::Promoted(1));
         assert_eq!(play(Replica::Unseen, &promotion[1..]), Replica::Unseen);
         assert_eq!(play(Replica::Released, &promotion).after_leader(), Replica::Unseen);
-        assert_eq!(play(Replica::Promoted, &promotion[..1]), Replica::Replicating);
+        assert_eq!(play(Replica::Promoted(1), &promotion[..1]), Replica::Replicating(1));
     }
 }

@@ -7,8 +7,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use baton_lease::{
-    Answers, Coverage, Fault, Gate, Grant, HEARD_TIMEOUT_MS, Keeper, KeeperId, Permit, RENEW_INTERVAL_MS,
-    Report, Status, region_of,
+    Answers, Coverage, Doubt, Fault, Gate, Grant, HEARD_TIMEOUT_MS, Keeper, KeeperId, Permit,
+    RENEW_INTERVAL_MS, Report, Status, region_of,
 };
 use baton_plan::duration::describe;
 use baton_storage::log::random_id;
@@ -69,6 +69,8 @@ pub(super) struct Side {
     requests: BTreeMap<String, (u64, Report)>,
     /// Tells this process from one with a copy of its journal.
     process: u64,
+    /// The side has been closed since this process started.
+    is_new: bool,
     /// Since when its sources have refused it, because they hear such a process.
     contested_ms: Option<u64>,
     replica: Replica,
@@ -129,6 +131,7 @@ impl Side {
         }
         tracing::info!(service, gate = ?setting.0, ports = ?journal.protected, "protects");
         let (lapses, is_open) = (files.read_lapses().unwrap_or_default(), table.is_open().unwrap_or(true));
+        let replica = files.read_replica().map_or(Replica::Unseen, Replica::Replicating);
         let (table, files) = (Some(table), Some(files));
         let mut side = Side {
             table,
@@ -136,7 +139,9 @@ impl Side {
             origin,
             setting,
             lapses,
+            replica,
             process: fastrand::u64(1..),
+            is_new: setting.0 == Gate::Closed,
             ..Side::of(service, keeper, ports, journal)
         };
         // The file may lack the last renewals, so the kernel decides whether a lapse has begun.
@@ -178,6 +183,7 @@ impl Side {
             peers_ms: BTreeMap::new(),
             requests: BTreeMap::new(),
             process: 0,
+            is_new: false,
             contested_ms: None,
             replica: Replica::Unseen,
             lapses: Lapses::default(),
@@ -309,22 +315,28 @@ impl Side {
     }
 
     /// Whether a permit opens its server for reading only.
-    fn is_follower(&self, permit: &Permit) -> bool {
+    fn follows_in(&self, permit: &Permit) -> bool {
         permit.side_of(self.keeper.id()).is_some_and(|side| permit.followers.contains(side))
             && permit.grant != Grant::Released
     }
 
+    fn is_follower(&self) -> bool {
+        self.is_enforced() && self.keeper.permit().is_some_and(|permit| self.follows_in(permit))
+    }
+
     /// The port of its server, if that should be a replica of a managed service.
     pub(super) fn replica_port(&self) -> Option<u16> {
-        self.server_port.filter(|_| {
-            self.is_enforced() && self.keeper.permit().is_some_and(|permit| self.is_follower(permit))
-        })
+        self.server_port.or(self.replica.port()).filter(|_| self.is_follower())
     }
 
     /// Closes a replica that has become a primary without the permit.
     pub(super) fn note_activity(&mut self, activity: Option<Activity>) -> anyhow::Result<()> {
-        self.replica = self.replica_port().map_or(Replica::Unseen, |_| self.replica.after(activity));
-        if self.replica == Replica::Promoted && self.is_open() {
+        let replica = match self.replica_port() {
+            Some(port) => self.replica.after(port, activity),
+            None if self.replica == Replica::Released => self.replica,
+            None => Replica::Unseen,
+        };
+        if replica.is_promoted() && self.is_open() {
             let service = &self.service;
             tracing::error!(
                 service,
@@ -332,13 +344,21 @@ impl Side {
             );
             self.set((Gate::Closed, None))?;
         }
+        self.set_replica(replica);
         Ok(())
     }
 
-    /// Opens the side if a person asks for that, and no source can be asked. The other keepers have nothing against an open follower.
+    fn set_replica(&mut self, replica: Replica) {
+        if std::mem::replace(&mut self.replica, replica).port() != replica.port()
+            && let Some(Err(error)) = self.files.as_ref().map(|files| files.write_replica(replica.port()))
+        {
+            tracing::warn!(service = self.service, %error, "cannot note whether its server is a replica");
+        }
+    }
+
+    /// Opens the side if a person asks for that, and no source can be asked. The other keepers leave a follower open anyway.
     pub(super) fn follow_request(&mut self) -> anyhow::Result<()> {
-        let is_alone =
-            !self.hears(Source::Leader) && (!self.hears(Source::Peers) || self.replica_port().is_some());
+        let is_alone = !self.hears(Source::Leader) && (!self.hears(Source::Peers) || self.is_follower());
         if let Some(opening) = self.files.as_ref().and_then(|files| files.take_request()).filter(|_| is_alone)
         {
             tracing::warn!(
@@ -347,7 +367,8 @@ impl Side {
                 "opens the ports without a lease"
             );
             self.set((Gate::Open, None))?;
-            (self.journal.opening, self.replica) = (Some(opening), Replica::Released);
+            self.set_replica(Replica::Released);
+            self.journal.opening = Some(opening);
             self.store(self.journal.clone())?;
         }
         Ok(())
@@ -436,7 +457,7 @@ impl Side {
         host.missed = self.keeper.peers().map(|peer| peer.region.clone()).filter(is_missed).collect();
         host.misses_peer = !host.missed.is_empty();
         let mut report = self.keeper.report(host, now_ms());
-        report.process = self.process;
+        (report.process, report.is_new) = (self.process, self.is_new);
         (report.lapses, report.gaps) = (self.lapses.report(now_ms()), self.gaps.report(now_ms()));
         // The permit of a server that has stopped must still be able to run out.
         report.is_leaving = is_leaving && (report.status.is_listening || !self.has_newest_log());
@@ -444,9 +465,9 @@ impl Side {
     }
 
     /// Whether this request may come from a clone of another keeper.
-    pub(super) fn is_contested(&self, asking: &Report) -> bool {
+    pub(super) fn doubt(&self, asking: &Report) -> Option<Doubt> {
         let last = self.requests.get(&asking.status.keeper.region);
-        last.is_some_and(|(at_ms, earlier)| asking.is_contested_by(earlier, now_ms() - at_ms))
+        asking.doubt(last.map(|(at_ms, last)| (now_ms() - at_ms, last)), now_ms() - self.started_ms)
     }
 
     /// Answers another keeper, or one that asks whether it is a copy of this one.
@@ -460,7 +481,7 @@ impl Side {
 
     /// Notes that a source has refused it. If that goes on, the other process is the original.
     pub(super) fn note_contest(&mut self) -> anyhow::Result<()> {
-        if now_ms() < *self.contested_ms.get_or_insert(now_ms()) + COPY_MS || self.is_open() {
+        if now_ms() < *self.contested_ms.get_or_insert(now_ms()) + COPY_MS || !self.is_new {
             return Ok(());
         }
         self.give_way("another keeper runs with the same journal")
@@ -514,11 +535,8 @@ impl Side {
             !is_new && timer.zip(self.timer()).is_some_and(|(own, used)| own.began_ms < used.began_ms);
         let gate = self.keeper.judge(&permit, timer.map(|timer| timer.lasts_ms), self.setting.0);
         if let Some(gate) = gate.filter(|_| !is_overtaken) {
-            let gate = if self.replica == Replica::Promoted && self.is_follower(&permit) {
-                Gate::Closed
-            } else {
-                gate
-            };
+            let gate =
+                if self.replica.is_promoted() && self.follows_in(&permit) { Gate::Closed } else { gate };
             let setting = (gate, timer.filter(|_| gate == Gate::Timed).map(|timer| timer.slot));
             if let Some(used) = self.timer().filter(|_| setting != self.setting) {
                 self.gaps.note_answer(used.began_ms, now_ms());
@@ -568,6 +586,7 @@ impl Side {
             tracing::info!(service = self.service, was_open = self.is_open(), gate = ?setting.0, "the ports have changed");
         }
         self.setting = setting;
+        self.is_new &= setting.0 == Gate::Closed;
         self.lapses.note_gate(self.is_open(), self.closing_ms(), now_ms());
         Ok(())
     }

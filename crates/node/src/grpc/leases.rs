@@ -10,7 +10,7 @@ use baton_api::{RenewLeasesRequest, RenewLeasesResponse, WatchLeasesRequest, Wat
 use baton_engine::State;
 use baton_identity::accept::Caller;
 use baton_identity::name::{Name, VerifiedIdentity};
-use baton_lease::{Lease, Report};
+use baton_lease::{Doubt, Lease, Report};
 use baton_plan::params::is_region;
 use baton_transport::connect::{Connect, endpoint};
 use tonic::{Request, Response, Status};
@@ -56,9 +56,11 @@ impl LeasesService {
         let mut reports: Vec<_> = reports.collect::<Result<_, Status>>()?;
         let term = self.leader_term.borrow().clone();
         if let Some(term) = term {
-            let contested =
-                reports.extract_if(.., |(service, report)| !keepers::hear(&term, service, report.clone()));
-            response.contested.extend(contested.map(|(service, _)| service.clone()));
+            reports.retain(|(service, report)| {
+                let doubt = keepers::hear(&term, service, report.clone());
+                response.contested.extend((doubt == Some(Doubt::Contested)).then(|| (*service).clone()));
+                doubt.is_none()
+            });
             let region =
                 request.region.as_ref().or(reports.first().map(|(_, one)| &one.status.keeper.region));
             if let Some(region) = region.filter(|region| !request.can_watch && is_region(region)) {

@@ -11,7 +11,7 @@ use baton_engine::clients::{ClientNews, RenewalGap};
 use baton_engine::services::lease_name;
 use baton_engine::{Command, Stamp, State};
 use baton_lease::{
-    Leader, Lease, Observation, Permit, Ports, Progress, RENEW_INTERVAL_MS, Report, Status, WATCH_MARK,
+    Doubt, Leader, Lease, Observation, Permit, Ports, Progress, RENEW_INTERVAL_MS, Report, Status, WATCH_MARK,
 };
 use baton_plan::finding;
 use futures::StreamExt as _;
@@ -64,23 +64,23 @@ fn with_leader<T>(
     })
 }
 
-/// Notes the report of a keeper, before any quorum has been asked. False if it may come from a clone, which gets no answer.
-pub(crate) fn hear(term: &LeaderTerm, service: &str, report: Report) -> bool {
+/// Notes the report of a keeper, before any quorum has been asked. One that may come from a clone must get no answer.
+pub(crate) fn hear(term: &LeaderTerm, service: &str, report: Report) -> Option<Doubt> {
     with_leader(term, service, |state, lease, leader, now_ms| {
-        if leader.is_contested(&report, now_ms) {
-            return false;
+        if let Some(doubt) = leader.doubt(&report, now_ms) {
+            return Some(doubt);
         }
         // Its report would hide the new host's keeper. It still gets the permit that closes the old server.
         if state.is_former_keeper(service, &report.status.keeper) {
-            return true;
+            return None;
         }
         if !lease.seen().keepers.iter().flatten().any(|known| *known == report.status) {
             term.keepers.news.notify_one();
         }
         leader.hear(lease, report, now_ms);
-        true
+        None
     })
-    .unwrap_or(true)
+    .flatten()
 }
 
 /// The permit of a service. The caller has made a linearizable read since the request came.
