@@ -6,6 +6,7 @@ import signal
 import time
 from functools import partial
 
+from failovers.layout import PAIR
 from failovers.pair import Baton
 from lab import postgres
 from lab.postgres import Postgres
@@ -15,7 +16,7 @@ from trials.modes import end_process
 from trials.trial import Group, Suite
 from trials.watch import await_serving
 
-group: Group[Baton[Postgres]] = Group("by-hand", postgres.NEEDS, lambda world, is_synchronous: Baton(Postgres, world, is_synchronous=is_synchronous))
+group: Group[Baton[Postgres]] = Group("by-hand", postgres.NEEDS, lambda world, is_synchronous, layout=PAIR: Baton(Postgres, world, layout, is_synchronous))
 
 
 def follow(pair: Baton[Postgres], heading: str) -> None:
@@ -54,6 +55,10 @@ def fail_over(has_rebooted: bool, pair: Baton[Postgres]) -> None:
     pair.boot("north")
     wait_for("a leader", lambda: pair.cluster.baton("run", "list") or True)
     pair.client.await_writes(50)
+    if "north" in pair.databases:
+        wait_for("a question instead of a failover", lambda: "opened outside of Baton" in pair.cluster.baton("service", "show", "shop"))
+        wait_for("the replica in north", lambda: pair.databases["north"].sql("SELECT pg_is_in_recovery()") == "t")
+        pair.client.await_writes(100)
     handed = time.monotonic()
     follow(pair, "Hand the service back")
     pair.boot("east")
@@ -64,8 +69,9 @@ def fail_over(has_rebooted: bool, pair: Baton[Postgres]) -> None:
     print(f"handing the service back interrupted the client for {max(pair.client.gaps(handed)):.1f} s")
 
     pair.world.power_off("west")
-    wait_for("a failover without a person", lambda: pair.client.side() == "east")
+    wait_for("a failover without a person", lambda: pair.client.side() in ("east", "north"))
 
 
 group.add("asynchronous", partial(fail_over, False), False, suite=Suite.CI)
 group.add("synchronous-after-a-reboot", partial(fail_over, True), True)
+group.add("with-a-replica-that-returns", partial(fail_over, False), False, PAIR._replace(sides=["east", "west", "north"]))

@@ -210,11 +210,14 @@ def promoted_by_hand(shop: Shop) -> None:
 
 @group.trial(REWINDS)
 def promoted_in_a_cut(shop: Shop) -> None:
-    """No coordinator can reach west, so its keeper must notice the promotion."""
+    """No coordinator can reach west, so its keeper must notice the promotion, even after a restart."""
     shop.manage()
     local = Client(shop.world, [shop.west], "west", is_witness=True)
     wait_for("a refusal by the replica", lambda: local.errors)
+    wait_for("a keeper that has seen the replica", (ROOT / "keeper-west/shop.replica").exists)
     shop.world.cut("west")
+    shop.world.kill("keeper", "west")
+    shop.world.spawn("keeper", "west")
     shop.west.control("promote")
     wait_for("the fence", lambda: "Connection refused" in local.errors[-1])
     print(f"the promoted replica took writes for {span_s(local.writes):.1f} s")
@@ -238,7 +241,7 @@ def promoted_while_the_primary_is_lost(choice: str, shop: Shop) -> None:
         with frozen(*shop.world.pids("west", "agent")):
             shop.west.control("promote")
             shop.west.run("psql", "-h", "@postgres", "-p", "5433", "-U", "postgres", "-c", "INSERT INTO writes VALUES ('only-west')")
-    shop.await_page("Both stay fenced until you choose")
+    shop.await_page("Baton opens no side until you choose")
     shop.boot("east")
     wait_for("an answer of east", lambda: "east is stopped" in shop.cluster.baton("service", "show", "shop"))
     shop.east.control("start")

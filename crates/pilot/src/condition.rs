@@ -1,9 +1,8 @@
 //! The condition of the primary. Rows, health and advice all read it, and none of them judges again.
 
-use baton_engine::Stamp;
 use baton_engine::clients::CanaryFailure;
 use baton_engine::managed::{Commits, Role, SideState};
-use baton_lease::Ports;
+use baton_lease::{Lease, Ports, Side};
 use baton_plan::managed::Job;
 
 use crate::facts::{Facts, MINUTE_MS};
@@ -104,18 +103,32 @@ impl<'a> Facts<'a> {
             && self.state.shared_server(self.service.name).is_none()
     }
 
-    /// Whether somebody else has promoted a side, and it was open after the primary last served.
+    /// Whether a side may have taken writes without the permit, after the primary last served.
     fn may_have_newest_commits(&self, region: &str) -> bool {
-        let was_open =
-            |served: Stamp| self.service.is_open(region) || self.ports_since_ms(region) > served.time_ms;
-        self.side(region).has_own_commits() && self.service.record.served.is_some_and(was_open)
+        let (service, side) = (&self.service, self.side(region));
+        let Some(served) = service.record.served.filter(|_| !side.may_discard) else { return false };
+        if side.has_own_commits() {
+            return service.is_open(region) || self.ports_since_ms(region) > served.time_ms;
+        }
+        // A person who fails over without a quorum stops the agent, so only the keeper can tell.
+        let is_opened = |(lease, own): (&Lease, Side)| {
+            let mut keepers =
+                lease.members(own).iter().filter_map(|member| lease.seen().keepers[member].as_ref());
+            keepers
+                .any(|keeper| keeper.opening.as_ref().is_some_and(|opening| opening.wall_ms > served.wall_ms))
+        };
+        !self.is(region, Role::Standby) && service.lease_of(region).is_some_and(is_opened)
     }
 
-    /// Such a side, while the primary is not known to be open.
-    pub(crate) fn later_primary(&self) -> Option<&'a str> {
+    /// Such sides, while the primary is not known to be open.
+    pub(crate) fn later_primaries(&self) -> impl Iterator<Item = &'a str> {
         let is_lost =
             !self.condition.is_open() && !self.service.record.is_promoting() && !self.service.file.is_watched;
-        self.others().find(|region| is_lost && self.may_have_newest_commits(region))
+        self.others().filter(move |region| is_lost && self.may_have_newest_commits(region))
+    }
+
+    pub(crate) fn later_primary(&self) -> Option<&'a str> {
+        self.later_primaries().next()
     }
 
     /// Whether the primary runs, and lacks data that it had.

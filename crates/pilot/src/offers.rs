@@ -63,6 +63,11 @@ fn sacrifices<'a>(facts: &Facts<'a>) -> Vec<Next<'a>> {
     if facts.condition.serves() == Some(true) {
         return all;
     }
+    for region in facts.later_primaries() {
+        all.push(Next::Discard(service.name, region));
+        let next = service.remedy(region, facts.obstacle_for_person(region));
+        all.extend(matches!(next, Next::AcceptLoss(..)).then_some(next));
+    }
     if choose(facts) == Some(Choice::Wait(Why::OldSnapshot)) {
         all.push(Next::AcceptLoss(service.name, facts.primary));
     }

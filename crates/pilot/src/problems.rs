@@ -5,7 +5,7 @@ pub(crate) mod outage;
 pub(crate) mod risks;
 pub(crate) mod verbs;
 
-use baton_engine::managed::{Commits, Next, Pause, Topology};
+use baton_engine::managed::{Commits, Next, Pause, Role, Topology};
 use baton_engine::services::Obstacle;
 use baton_lease::Ports;
 
@@ -67,9 +67,15 @@ pub(crate) fn of_watched(facts: &Facts<'_>) -> Vec<Concern> {
         Some(pause) => of_pause(facts, pause),
         None if !facts.has_primary() => {
             let sides = Vec::from_iter(facts.regions().map(|region| describe(facts, region))).join(", and ");
+            let is_circle = facts.regions().all(|region| facts.is(region, Role::Standby));
+            let hint = if is_circle {
+                ". If they replicate in a circle, remove the source of the primary"
+            } else {
+                ""
+            };
             vec![concern(
                 false,
-                format!("Baton cannot tell which side of {name} is the primary: {sides}"),
+                format!("Baton cannot tell which side of {name} is the primary: {sides}{hint}"),
                 show(facts),
             )]
         }
@@ -280,7 +286,7 @@ fn own_commits(facts: &Facts<'_>, region: &str) -> Option<Concern> {
     let (name, primary) = (facts.service.name, facts.primary);
     if !facts.side(region).has_own_commits()
         || facts.service.file.is_watched
-        || facts.later_primary() == Some(region) && facts.service.record.pause.is_none()
+        || facts.later_primaries().any(|later| later == region) && facts.service.record.pause.is_none()
     {
         return None;
     }

@@ -1,6 +1,6 @@
 //! Renders the table's reason as advice to a person whose service does not serve.
 
-use baton_engine::managed::{Next, Rescuable, Role};
+use baton_engine::managed::{EndedTask, Next, Rescuable, Role};
 use baton_engine::services::Obstacle;
 use baton_lease::Ports;
 use baton_plan::duration;
@@ -155,10 +155,24 @@ fn advise_move<'a>(facts: &Facts<'a>, side: &'a str) -> Advice<'a> {
 fn advise_choice<'a>(facts: &Facts<'a>, other: &'a str) -> Advice<'a> {
     let (service, primary) = (&facts.service, facts.primary);
     let (discard, obstacle) = (Next::Discard(service.name, other), facts.obstacle_for_person(other));
+    let further = String::from_iter(facts.later_primaries().skip(1).map(|region| {
+        format!(" The same holds for {region}, and a move to one side gives up the commits of all others.")
+    }));
     let cause = format!(
-        "{other} was promoted outside of Baton, and may have newer commits than {primary}. Both stay fenced until you choose"
+        "{other} was promoted or opened outside of Baton, and may have newer commits than {primary}.{further} Baton opens no side until you choose"
     );
+    let last_move =
+        service.record.ended.iter().rfind(|one| one.task.job == Job::Move && one.task.side == other);
+    let served_ms = service.record.served.map_or(0, |served| served.time_ms);
+    let failure =
+        last_move.filter(|one| !one.task.is_automatic && one.task.began_ms > served_ms && one.has_failed());
     let (text, next) = match service.remedy(other, obstacle) {
+        _ if let Some(EndedTask { run, failure: Some(why), .. }) = failure => (
+            format!(
+                "{cause}. {run} has failed: {why}. Repair that and repeat the move, or give up the commits of {other}"
+            ),
+            discard,
+        ),
         _ if obstacle == Obstacle::Never => {
             (format!("{cause}. {}", service.describe(other, obstacle)), discard)
         }
