@@ -164,8 +164,11 @@ fn advise_choice<'a>(facts: &Facts<'a>, other: &'a str) -> Advice<'a> {
     let last_move =
         service.record.ended.iter().rfind(|one| one.task.job == Job::Move && one.task.side == other);
     let served_ms = service.record.served.map_or(0, |served| served.time_ms);
-    let failure =
-        last_move.filter(|one| !one.task.is_automatic && one.task.began_ms > served_ms && one.has_failed());
+    // A side that shows no data, and that a person's move could not start, may have lost its disk.
+    let is_blank = facts.is(other, Role::Stopped) && facts.side(other).position().is_none();
+    let failure = last_move.filter(|one| {
+        is_blank && !one.task.is_automatic && one.task.began_ms > served_ms && one.has_failed()
+    });
     let (text, next) = match service.remedy(other, obstacle) {
         _ if let Some(EndedTask { run, failure: Some(why), .. }) = failure => (
             format!(
