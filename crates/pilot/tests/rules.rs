@@ -28,6 +28,7 @@ fn play(version: u32, setting: Setting, story: &[(Fault, u64)]) -> [World; 4] {
 fn require_rule(version: u32, setting: Setting, story: &[(Fault, u64)], harm: Harm) {
     let find_harm = |version| {
         play(version, setting, story).into_iter().find_map(|mut world| {
+            world.ledger.is_strict = true;
             world.judge_progress();
             world.ledger.harm
         })
@@ -44,17 +45,7 @@ fn a_promotion_that_fails_does_not_lower_the_loss_of_the_next() {
 #[test]
 fn an_empty_disk_does_not_prove_that_a_starting_primary_took_no_write() {
     let story = [(CrashAndRecover(0), 10_000), (PowerOff(1), 10_000), (Repair(1), 0), (EmptyDisk(0), 0)];
-    let harm = |version| {
-        play(version, Setting::Database, &story).into_iter().find_map(|mut world| {
-            world.ledger.is_strict = true;
-            world.judge_progress();
-            world.ledger.harm
-        })
-    };
-    assert_eq!(
-        [since::UNSEEN_STARTS - 1, since::UNSEEN_STARTS].map(harm),
-        [Some(Harm::FalseAnnouncement), None]
-    );
+    require_rule(since::UNSEEN_STARTS, Setting::Database, &story, Harm::FalseAnnouncement);
 }
 
 #[test]
