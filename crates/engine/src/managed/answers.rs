@@ -38,7 +38,15 @@ impl SideState {
     }
 
     /// Compares an answer with the one before. `newest` is the highest position that the primary has shown.
-    fn note_answer(&mut self, status: &Status, newest: Option<u64>, asked: Stamp, now: Stamp, rules: Rules) {
+    fn note_answer(
+        &mut self,
+        status: &Status,
+        newest: Option<u64>,
+        may_start_writing: bool,
+        asked: Stamp,
+        now: Stamp,
+        rules: Rules,
+    ) {
         let old = self.status.as_ref();
         let is_same = old.is_some_and(|old| (old.role, old.follows) == (status.role, status.follows));
         if !self.is_current() || self.failure.is_some() || !is_same {
@@ -62,9 +70,9 @@ impl SideState {
         }
         let was_heard = self.failure.is_none() && asked.time_ms < self.answered_ms + MAX_GAP_MS;
         // Files that have lost data cannot show that the server took no write between two answers.
-        let has_shrunk = rules.keeps_whole_losses()
-            && status.role == Role::Stopped
-            && old.is_some_and(|old| status.position < old.position);
+        let had = old.and_then(|old| old.position.or(self.position_before_start));
+        let has_shrunk = rules.keeps_whole_losses() && status.role == Role::Stopped && status.position < had;
+        self.position_before_start = had.filter(|_| may_start_writing && status.role == Role::Starting);
         // The last leader of a cluster has not answered, and may take writes.
         if status.role == Role::Primary || status.cluster.is_some() && status.position.is_none() {
             self.idle = None;
@@ -103,13 +111,7 @@ impl ManagedState {
         };
         self.note_election(region, &status, now.time_ms);
         let Some(side) = self.sides.get_mut(region) else { return };
-        let (newest, was_starting) =
-            (self.history.newest(), side.status.as_ref().is_some_and(|old| old.role == Role::Starting));
-        // An answer of a starting server has no position, with which the next one could be compared.
-        if may_start_writing && was_starting && status.role == Role::Stopped && status.position < newest {
-            side.idle = None;
-        }
-        side.note_answer(&status, newest, asked, now, rules);
+        side.note_answer(&status, self.history.newest(), may_start_writing, asked, now, rules);
         let is_primary = self.primary.as_deref() == Some(region);
         let has_clients = match &status.traffic {
             Some(traffic) => side.share.is_in() == Some(true) && traffic.errors < traffic.requests.max(1),

@@ -206,6 +206,9 @@ pub struct SideState {
     /// The member whose agent became unreachable while it changed the side. Its attempt may still act, but the other members answer again.
     #[serde(with = "since_8")]
     pub lost_actor: Option<String>,
+    /// While its server starts, and so reports no position: the last one that it has reported.
+    #[serde(with = "since_8")]
+    pub(crate) position_before_start: Option<u64>,
 }
 
 /// The results of `examine` on one side.
