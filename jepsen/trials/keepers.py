@@ -316,6 +316,21 @@ def a_clone_that_cannot_reach_its_original_stays_closed(pair: Pair) -> None:
     pair.world.unblock("west")
 
 
+def a_clone_stays_closed_while_its_original_reaches_only_the_other_keeper(pair: Pair) -> None:
+    pair.world.block("west", 7005, f"ip saddr {ADDRESS['south']}")
+    for region in REGIONS:
+        pair.world.block(region, 7001, f"ip saddr {ADDRESS['west']}")
+    wait_for("a keeper without the leader", lambda: 'baton_keeper_sources{service="cache"} 1' in metrics("west"))
+    start_copy(pair, "west", "twin", True)
+    await_log("twin-south", "another keeper runs with the same journal")
+    log = (ROOT / "twin-south.log").read_text()
+    assert "gate=Timed" not in log and "gate=Open" not in log and write("west") == "written", log
+    pair.world.kill("twin", "south")
+    nft("south", "delete table inet baton-lease-cache.west")
+    for region in REGIONS:
+        pair.world.unblock(region)
+
+
 def a_keeper_gives_way_to_the_clone_that_has_replaced_it(pair: Pair) -> None:
     pair.world.kill("keeper", "east")
     start_copy(pair, "east", "successor", True)
@@ -409,6 +424,7 @@ CHAPTERS: list[Callable[[Pair], None]] = [
     a_lost_journal_needs_a_person,
     a_copied_journal_is_another_keeper,
     a_clone_that_cannot_reach_its_original_stays_closed,
+    a_clone_stays_closed_while_its_original_reaches_only_the_other_keeper,
     a_keeper_gives_way_to_the_clone_that_has_replaced_it,
     a_keeper_stays_the_same_at_a_new_address,
     a_lease_can_be_removed,

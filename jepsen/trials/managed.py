@@ -260,6 +260,30 @@ for side in ("east", "west"):
 
 
 @group.trial(REWINDS)
+def promoted_beside_a_dead_agent(shop: Shop) -> None:
+    """Only the keeper of west can tell that it may have newer commits than east."""
+    shop.manage()
+    shop.cluster.lead_from("north")
+    wait_for("a keeper that has seen the replica", (ROOT / "keeper-west/shop.replica").exists)
+    with shop.client.turn:
+        shop.client.await_rows(shop.west)
+        shop.world.kill("agent", "west")
+        shop.world.power_off("east")
+        shop.west.control("promote")
+    shop.await_page("Baton opens no side until you choose")
+    shop.boot("east")
+    wait_for("an answer of east", lambda: "east is stopped" in shop.cluster.baton("service", "show", "shop"))
+    shop.east.control("start")
+    wait_for("the fenced primary", lambda: "east is fenced" in shop.cluster.baton("service", "show", "shop"))
+    assert not shop.client.side()
+    shop.cluster.baton("service", "discard", "shop", "west", "--reason", "a forgotten tool")
+    wait_for("writes in east", lambda: shop.client.side() == "east")
+    shop.world.spawn("agent", "west")
+    shop.await_page("no failover has accounted for their loss")
+    shop.cluster.baton("service", "discard", "shop", "west", "--reason", "the same commits")
+
+
+@group.trial(REWINDS)
 def paused_after_the_keeper_has_died(shop: Shop) -> None:
     """The pause is refused, or comes after the lease has run out. Neither keeps west from taking over."""
     shop.manage()

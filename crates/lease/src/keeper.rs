@@ -83,6 +83,7 @@ impl Keeper {
     /// The next request, with these facts about the host.
     pub fn report(&self, host: Status, now_ms: u64) -> Report {
         Report {
+            answered: Vec::new(),
             status: Status {
                 keeper: self.id.clone(),
                 permit: self.permit.clone(),

@@ -106,7 +106,8 @@ impl Leader {
 
     /// Whether this report may come from a clone. The caller must then neither pass it on nor answer it.
     pub fn doubt(&self, report: &Report, now_ms: u64) -> Option<Doubt> {
-        report.doubt(self.heard(&report.status.keeper.region, now_ms), now_ms.saturating_sub(self.began_ms))
+        let heard = Vec::from_iter(self.reports.keys().filter_map(|region| self.heard(region, now_ms)));
+        report.doubt(&heard, now_ms.saturating_sub(self.began_ms))
     }
 
     /// Notes a keeper's report. That promises nothing, so it needs no quorum.

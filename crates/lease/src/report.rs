@@ -2,7 +2,8 @@
 
 use std::net::SocketAddr;
 
-use baton_plan::stored::since_6;
+use baton_plan::since::Rules;
+use baton_plan::stored::{since_6, since_8};
 use serde::{Deserialize, Serialize};
 
 use crate::RENEW_INTERVAL_MS;
@@ -46,6 +47,9 @@ pub struct Status {
     /// It can follow a permit with more than two sides.
     #[serde(default, with = "since_6")]
     pub supports_more_sides: bool,
+    /// Its server was a replica, and has become a primary without the permit.
+    #[serde(default, with = "since_8")]
+    pub is_promoted: bool,
 }
 
 impl Status {
@@ -59,10 +63,13 @@ impl Status {
         self.permit.as_ref().is_some_and(|permit| permit.grant != Grant::Released)
     }
 
-    /// Drops what cluster version 5 cannot store.
-    pub fn drop_problems(&mut self) {
-        (self.coverage, self.fault, self.retained, self.missed, self.supports_more_sides) =
-            Default::default();
+    /// Drops what the log cannot store under these rules.
+    pub fn drop_newer_facts(&mut self, rules: Rules) {
+        self.is_promoted &= rules.hears_promotions();
+        if !rules.heeds_keeper_problems() {
+            (self.coverage, self.fault, self.retained, self.missed, self.supports_more_sides) =
+                Default::default();
+        }
     }
 }
 
@@ -145,6 +152,9 @@ pub struct Report {
     /// Its side has been closed since that process started, as after a boot.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_new: bool,
+    /// The journal and the process of each other keeper that it has just answered.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub answered: Vec<(String, u64)>,
 }
 
 /// Why a source neither notes nor answers a report.
@@ -158,17 +168,35 @@ pub enum Doubt {
 }
 
 impl Report {
-    /// Whether it may come from a clone. `last` is the source's last report for the same side, with its age.
-    pub fn doubt(&self, last: Option<(u64, &Report)>, listened_ms: u64) -> Option<Doubt> {
-        let is_twin = |last: &Report| {
-            last.process != self.process && last.status.keeper.journal == self.status.keeper.journal
-        };
-        match last {
-            _ if !self.is_new => None,
-            Some((age_ms, last)) => (age_ms < CONTEST_MS && is_twin(last)).then_some(Doubt::Contested),
-            None => (listened_ms < CONTEST_MS / 2).then_some(Doubt::TooEarly),
+    /// Whether it may come from a clone. `heard` are the source's last reports of the same lease, each with its age.
+    pub fn doubt(&self, heard: &[(u64, &Report)], listened_ms: u64) -> Option<Doubt> {
+        let own = &self.status.keeper;
+        let is_twin =
+            |(journal, process): &(String, u64)| *journal == own.journal && *process != self.process;
+        // The original may reach only the other keepers, and they renew its lease.
+        let shows_twin = |other: &Report| is_twin(&other.sender()) || other.answered.iter().any(is_twin);
+        if !self.is_new {
+            None
+        } else if recent(heard).any(shows_twin) {
+            Some(Doubt::Contested)
+        } else {
+            let is_known = heard.iter().any(|(_, other)| other.status.keeper.region == own.region);
+            (!is_known && listened_ms < CONTEST_MS / 2).then_some(Doubt::TooEarly)
         }
     }
+
+    /// Takes the last reports that its keeper has answered, each with its age.
+    pub fn note_answered(&mut self, heard: &[(u64, &Report)]) {
+        self.answered = recent(heard).map(Report::sender).collect();
+    }
+
+    fn sender(&self) -> (String, u64) {
+        (self.status.keeper.journal.clone(), self.process)
+    }
+}
+
+fn recent<'a>(heard: &'a [(u64, &Report)]) -> impl Iterator<Item = &'a Report> {
+    heard.iter().filter(|(age_ms, _)| *age_ms < CONTEST_MS).map(|(_, report)| *report)
 }
 
 /// A time in which nobody renewed the holder's permit. In [`Report::lapses`], its ports were closed for all of it.

@@ -150,3 +150,17 @@ fn a_new_keeper_gets_no_answer_while_another_process_may_use_its_journal() {
     assert_eq!(doubts(&leader), [Some(Doubt::Contested), Some(Doubt::Contested), None]);
     assert_eq!(doubts(&Leader::new(now_ms)), [Some(Doubt::TooEarly), None, None]);
 }
+
+#[test]
+fn a_new_keeper_gets_no_answer_while_its_original_reaches_only_the_other_keeper() {
+    let Pair { mut leader, lease, keepers, hosts, now_ms, .. } = Pair::new();
+    let now_ms = now_ms + 60_000;
+    let [original, mut other] = [EAST, WEST].map(|side| keepers[side].report(hosts[side].clone(), now_ms));
+    let mut clone = original.clone();
+    (clone.process, clone.is_new) = (7, true);
+    for (silent_ms, doubt) in [(1000, Some(Doubt::Contested)), (3000, None)] {
+        other.note_answered(&[(silent_ms, &original)]);
+        leader.hear(&lease, other.clone(), now_ms);
+        assert_eq!(leader.doubt(&clone, now_ms), doubt);
+    }
+}

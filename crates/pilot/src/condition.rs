@@ -2,7 +2,7 @@
 
 use baton_engine::clients::CanaryFailure;
 use baton_engine::managed::{Commits, Role, SideState};
-use baton_lease::{Lease, Ports, Side};
+use baton_lease::Ports;
 use baton_plan::managed::Job;
 
 use crate::facts::{Facts, MINUTE_MS};
@@ -110,14 +110,15 @@ impl<'a> Facts<'a> {
         if side.has_own_commits() {
             return service.is_open(region) || self.ports_since_ms(region) > served.time_ms;
         }
-        // A person who fails over without a quorum stops the agent, so only the keeper can tell.
-        let is_opened = |(lease, own): (&Lease, Side)| {
-            let mut keepers =
-                lease.members(own).iter().filter_map(|member| lease.seen().keepers[member].as_ref());
-            keepers
-                .any(|keeper| keeper.opening.as_ref().is_some_and(|opening| opening.wall_ms > served.wall_ms))
-        };
-        !self.is(region, Role::Standby) && service.lease_of(region).is_some_and(is_opened)
+        // Without an agent, only the keeper can tell.
+        let Some((lease, own)) = service.lease_of(region) else { return false };
+        let mut keepers =
+            lease.members(own).iter().filter_map(|member| lease.seen().keepers[member].as_ref());
+        !self.is(region, Role::Standby)
+            && keepers.any(|keeper| {
+                keeper.is_promoted
+                    || keeper.opening.as_ref().is_some_and(|opening| opening.wall_ms > served.wall_ms)
+            })
     }
 
     /// Such sides, while the primary is not known to be open.

@@ -376,6 +376,8 @@ changes! {
     SUCCESSION = 8 => has_succession;
     /// A primary that was starting, and then shows files without its data, may have taken writes in between.
     UNSEEN_STARTS = 8 => doubts_unseen_starts;
+    /// The log records that a keeper has seen its replica become a primary.
+    REPORTED_PROMOTIONS = 8 => hears_promotions;
     /// A side that gets another host is another server. No commit that the earlier one could confirm counts for it.
     NUMBERED_SERVERS = 8 => numbers_servers;
     /// A primary whose log differs from the one that it has shown has lost data, whatever its position is.

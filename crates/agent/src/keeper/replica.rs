@@ -53,7 +53,11 @@ impl Replica {
 pub(super) fn find_activity(port: u16, listeners: &[Connection], processes: &[Process]) -> Option<Activity> {
     let user = listeners.iter().find(|listener| listener.local.port() == port)?.user;
     let own = processes.iter().filter(|process| process.user == user);
-    let jobs = own.filter_map(|process| process.postgres_job().filter(|_| process.shares_network()));
+    let counts = |job: &&str| {
+        ["background writer", "walwriter", "walreceiver"].iter().any(|name| job.starts_with(name))
+    };
+    let jobs =
+        own.filter_map(|process| process.postgres_job().filter(counts).filter(|_| process.shares_network()));
     let activity = activity_of(&Vec::from_iter(jobs))?;
     (activity == Activity::Replicates || is_postgres(port)).then_some(activity)
 }

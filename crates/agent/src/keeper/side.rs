@@ -1,5 +1,8 @@
 //! Carries out the decisions about one service: in the kernel first, and then in the journal.
 
+mod clones;
+mod follower;
+
 use anyhow::{Context, bail};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -7,8 +10,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use baton_lease::{
-    Answers, Coverage, Doubt, Fault, Gate, Grant, HEARD_TIMEOUT_MS, Keeper, KeeperId, Permit,
-    RENEW_INTERVAL_MS, Report, Status, region_of,
+    Answers, Coverage, Fault, Gate, Grant, HEARD_TIMEOUT_MS, Keeper, KeeperId, Permit, RENEW_INTERVAL_MS,
+    Report, Status, region_of,
 };
 use baton_plan::duration::describe;
 use baton_storage::log::random_id;
@@ -16,14 +19,11 @@ use baton_storage::log::random_id;
 use super::gaps::Gaps;
 use super::journal::{Files, Journal};
 use super::lapses::Lapses;
-use super::origin::{Origin, renounced};
-use super::replica::{Activity, Replica};
+use super::origin::Origin;
+use super::replica::Replica;
 use super::table::{SLOTS, Setting, TIMERS, Table};
 use super::{Config, explain_kernel_error, now_ms};
 use crate::os::connections::Connection;
-
-/// After a restart, the requests of the earlier process may arrive for this long.
-const COPY_MS: u64 = 8000;
 
 /// A timer that was started for a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -314,66 +314,6 @@ impl Side {
         Ok(())
     }
 
-    /// Whether a permit opens its server for reading only.
-    fn follows_in(&self, permit: &Permit) -> bool {
-        permit.side_of(self.keeper.id()).is_some_and(|side| permit.followers.contains(side))
-            && permit.grant != Grant::Released
-    }
-
-    fn is_follower(&self) -> bool {
-        self.is_enforced() && self.keeper.permit().is_some_and(|permit| self.follows_in(permit))
-    }
-
-    /// The port of its server, if that should be a replica of a managed service.
-    pub(super) fn replica_port(&self) -> Option<u16> {
-        self.server_port.or(self.replica.port()).filter(|_| self.is_follower())
-    }
-
-    /// Closes a replica that has become a primary without the permit.
-    pub(super) fn note_activity(&mut self, activity: Option<Activity>) -> anyhow::Result<()> {
-        let replica = match self.replica_port() {
-            Some(port) => self.replica.after(port, activity),
-            None if self.replica == Replica::Released => self.replica,
-            None => Replica::Unseen,
-        };
-        if replica.is_promoted() && self.is_open() {
-            let service = &self.service;
-            tracing::error!(
-                service,
-                "fences the replica, because it was promoted outside of Baton; to fail over without a leader, run `baton keeper open {service}`"
-            );
-            self.set((Gate::Closed, None))?;
-        }
-        self.set_replica(replica);
-        Ok(())
-    }
-
-    fn set_replica(&mut self, replica: Replica) {
-        if std::mem::replace(&mut self.replica, replica).port() != replica.port()
-            && let Some(Err(error)) = self.files.as_ref().map(|files| files.write_replica(replica.port()))
-        {
-            tracing::warn!(service = self.service, %error, "cannot note whether its server is a replica");
-        }
-    }
-
-    /// Opens the side if a person asks for that, and no source can be asked. The other keepers leave a follower open anyway.
-    pub(super) fn follow_request(&mut self) -> anyhow::Result<()> {
-        let is_alone = !self.hears(Source::Leader) && (!self.hears(Source::Peers) || self.is_follower());
-        if let Some(opening) = self.files.as_ref().and_then(|files| files.take_request()).filter(|_| is_alone)
-        {
-            tracing::warn!(
-                service = self.service,
-                operator = opening.operator,
-                "opens the ports without a lease"
-            );
-            self.set((Gate::Open, None))?;
-            self.set_replica(Replica::Released);
-            self.journal.opening = Some(opening);
-            self.store(self.journal.clone())?;
-        }
-        Ok(())
-    }
-
     /// Starts the timer for the next request, in the slot that has been free for longest.
     pub(super) fn start_timer(&mut self) -> anyhow::Result<Option<Timer>> {
         let free = SLOTS.filter(|slot| Some(*slot) != self.setting.1);
@@ -455,36 +395,14 @@ impl Side {
             now_ms() > self.peers_ms.get(region).unwrap_or(&self.started_ms) + HEARD_TIMEOUT_MS
         };
         host.missed = self.keeper.peers().map(|peer| peer.region.clone()).filter(is_missed).collect();
-        host.misses_peer = !host.missed.is_empty();
+        (host.misses_peer, host.is_promoted) = (!host.missed.is_empty(), self.replica.is_promoted());
         let mut report = self.keeper.report(host, now_ms());
         (report.process, report.is_new) = (self.process, self.is_new);
+        report.note_answered(&self.heard());
         (report.lapses, report.gaps) = (self.lapses.report(now_ms()), self.gaps.report(now_ms()));
         // The permit of a server that has stopped must still be able to run out.
         report.is_leaving = is_leaving && (report.status.is_listening || !self.has_newest_log());
         report
-    }
-
-    /// Whether this request may come from a clone of another keeper.
-    pub(super) fn doubt(&self, asking: &Report) -> Option<Doubt> {
-        let last = self.requests.get(&asking.status.keeper.region);
-        asking.doubt(last.map(|(at_ms, last)| (now_ms() - at_ms, last)), now_ms() - self.started_ms)
-    }
-
-    /// Answers another keeper, or one that asks whether it is a copy of this one.
-    pub(super) fn answer(&mut self, asking: Report) -> Option<Permit> {
-        let Some(permit) = self.keeper.answer(&asking, now_ms()) else {
-            return self.keeper.answer_copy(&asking);
-        };
-        self.requests.insert(asking.status.keeper.region.clone(), (now_ms(), asking));
-        Some(permit)
-    }
-
-    /// Notes that a source has refused it. If that goes on, the other process is the original.
-    pub(super) fn note_contest(&mut self) -> anyhow::Result<()> {
-        if now_ms() < *self.contested_ms.get_or_insert(now_ms()) + COPY_MS || !self.is_new {
-            return Ok(());
-        }
-        self.give_way("another keeper runs with the same journal")
     }
 
     /// As [`Side::accept`], once enough keepers have given this answer to the request.
@@ -552,17 +470,6 @@ impl Side {
                 self.keeper.adopt(permit);
             }
         }
-        Ok(())
-    }
-
-    /// Becomes another keeper, because one with the same journal has its place.
-    fn give_way(&mut self, why: &str) -> anyhow::Result<()> {
-        self.set((Gate::Closed, None))?;
-        self.store(renounced(&self.service, &self.journal, why)?)?;
-        self.contested_ms = None;
-        let mut id = self.keeper.id().clone();
-        id.journal.clone_from(&self.journal.id);
-        self.keeper = Keeper::start(id, self.journal.permit.clone(), now_ms());
         Ok(())
     }
 

@@ -311,9 +311,7 @@ fn changes(term: &LeaderTerm, pending: &Pending) -> Vec<Command> {
             };
             let (mut seen, closed_for_ms) = leader.observe(lease, can_take_over, now_ms);
             // The log would drop them, and the observation would then be new forever.
-            if !state.rules().heeds_keeper_problems() {
-                seen.keepers.iter_mut().flatten().for_each(Status::drop_problems);
-            }
+            seen.keepers.iter_mut().flatten().for_each(|status| status.drop_newer_facts(state.rules()));
             pending.is_news(name, lease, &seen).then(|| Command::ObserveLease {
                 service: name.to_owned(),
                 seen: Box::new(seen),

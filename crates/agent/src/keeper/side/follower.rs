@@ -1,0 +1,68 @@
+//! Handles a failover that Baton has not made: it fences a promoted replica, unless a person has opened the side.
+
+use baton_lease::{Gate, Grant, Permit};
+
+use super::{Side, Source};
+use crate::keeper::replica::{Activity, Replica};
+
+impl Side {
+    /// Whether a permit opens its server for reading only.
+    pub(super) fn follows_in(&self, permit: &Permit) -> bool {
+        permit.side_of(self.keeper.id()).is_some_and(|side| permit.followers.contains(side))
+            && permit.grant != Grant::Released
+    }
+
+    fn is_follower(&self) -> bool {
+        self.is_enforced() && self.keeper.permit().is_some_and(|permit| self.follows_in(permit))
+    }
+
+    /// The port of its server, if that should be a replica of a managed service.
+    pub(in crate::keeper) fn replica_port(&self) -> Option<u16> {
+        self.server_port.or(self.replica.port()).filter(|_| self.is_follower())
+    }
+
+    /// Closes a replica that has become a primary without the permit.
+    pub(in crate::keeper) fn note_activity(&mut self, activity: Option<Activity>) -> anyhow::Result<()> {
+        let replica = match self.replica_port() {
+            Some(port) => self.replica.after(port, activity),
+            None if self.replica == Replica::Released => self.replica,
+            None => Replica::Unseen,
+        };
+        if replica.is_promoted() && self.is_open() {
+            let service = &self.service;
+            tracing::error!(
+                service,
+                "fences the replica, because it was promoted outside of Baton; to fail over without a leader, run `baton keeper open {service}`"
+            );
+            self.set((Gate::Closed, None))?;
+        }
+        self.set_replica(replica);
+        Ok(())
+    }
+
+    fn set_replica(&mut self, replica: Replica) {
+        if std::mem::replace(&mut self.replica, replica).port() != replica.port()
+            && let Some(Err(error)) = self.files.as_ref().map(|files| files.write_replica(replica.port()))
+        {
+            tracing::warn!(service = self.service, %error, "cannot note whether its server is a replica");
+        }
+    }
+
+    /// Opens the side if a person asks for that, and no source can be asked. The other keepers leave a follower open anyway.
+    pub(in crate::keeper) fn follow_request(&mut self) -> anyhow::Result<()> {
+        let is_alone = !self.hears(Source::Leader) && (!self.hears(Source::Peers) || self.is_follower());
+        if let Some(opening) = self.files.as_ref().and_then(|files| files.take_request()).filter(|_| is_alone)
+        {
+            tracing::warn!(
+                service = self.service,
+                operator = opening.operator,
+                "opens the ports without a lease"
+            );
+            self.set((Gate::Open, None))?;
+            self.set_replica(Replica::Released);
+            self.journal.opening = Some(opening);
+            self.store(self.journal.clone())?;
+        }
+        Ok(())
+    }
+}
