@@ -97,6 +97,32 @@ def pg_auto_failover(world: World) -> None:
     wait_for("a question", lambda: json.loads(run(*BATON, "service", "show", "shop", "-o", "json"))["needs_person"])
 
 
+@group.trial(needs=(*postgres.NEEDS, "pgpool"))
+def pgpool(world: World) -> None:
+    east, west = Postgres("east"), Postgres("west")
+    east.begin(None, False)
+    west.begin(east, False)
+    settings = f"backend_hostname0 = '{east.host}'\nbackend_port0 = {east.port}\nnum_init_children = 2\npid_file_name = '{ROOT}/pgpool.pid'\n"
+    settings += "".join(f"{name} = '{ROOT}'\n" for name in ("logdir", "socket_dir", "pcp_socket_dir"))
+    world.spawn("rival", "east", "pgpool", "-n", "-f", write_file("pgpool.conf", settings + "failover_command = '/etc/failover.sh %d'\n"))
+    assert_refused("Pgpool-II")
+    write_file("pgpool.conf", settings + "failover_command = ''\n")
+    hand_over()
+
+
+@group.trial(needs=(*redis.NEEDS, "keepalived"))
+def keepalived(world: World) -> None:
+    east, west = Redis("east"), Redis("west")
+    east.begin(None, False)
+    west.begin(east, False)
+    script = write_file("master.sh", "#!/bin/sh\necho redis-cli REPLICAOF NO ONE\n")
+    instance = f"vrrp_instance shop {{\ninterface eth0\nvirtual_router_id 1\nnotify_master {script}\n}}\n"
+    world.spawn("rival", "west", "keepalived", "-nlP", f"--use-file={write_file('keepalived.conf', instance)}", "-p", ROOT / "a.pid", "-r", ROOT / "b.pid")
+    assert_refused("keepalived")
+    write_file("master.sh", "#!/bin/sh\necho the address has moved\n")
+    hand_over()
+
+
 @group.trial(suite=Suite.CI, needs=tuple(redis.NEEDS))
 def sentinel(world: World) -> None:
     east, west = Redis("east"), Redis("west")

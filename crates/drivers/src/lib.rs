@@ -12,6 +12,7 @@
 //! | How does a driver wait for an answer, and hold it or its failure? | `client`, `fields`, `failure` |
 //! | Which findings do drivers share, and which refuse a verb? | `findings` |
 //! | Which programs lead clients to a server's Unix socket, around its keeper? | `relays` |
+//! | Which programs on its host fail a server over? | `rivals` |
 //! | How does a server without timelines name its history? | `lineage` |
 //! | Which commits of a former Redis or MySQL primary need a person? | `late` |
 //! | What do `export` and `import` get and give? | `rescue` |
@@ -41,6 +42,7 @@ mod progress;
 mod redis;
 mod relays;
 mod rescue;
+mod rivals;
 mod runtime;
 pub mod sentinel;
 mod systemd;

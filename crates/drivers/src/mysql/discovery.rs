@@ -34,6 +34,7 @@ pub(crate) fn describe(Running { process, bin, .. }: &Running, login: &Login) ->
     server
         .histories
         .extend(sources.into_iter().chain([session.get("@@server_uuid")?]).filter(|id| !id.is_empty()));
+    server.advice.extend(super::examine::rival().map(|found| found.text));
     server.set("port", &port, DEFAULTS.contains(&("port", &port)));
     server.set("config", config, config.is_empty());
     server.set("socket", &side.socket, config.is_empty() && files::is_same(&side.socket, &usual_socket));

@@ -18,8 +18,8 @@ use crate::fields::Fields;
 use crate::findings::{not_examined, of_unit, of_versions, require_accepted, when};
 use crate::host::daemon::Daemon;
 use crate::host::{boot_guard, files, owner, unit};
-use crate::relays;
 use crate::runtime::within;
+use crate::{relays, rivals};
 
 const MIN_VERSION: [u16; 3] = [8, 0, 17];
 const MIN_FREE_BYTES: u64 = 16 << 20;
@@ -34,7 +34,7 @@ pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
     let grants = Server::new(Fields::default(), Vec::new(), session.column("SHOW GRANTS")?);
     let lacking = findings::of_grants(values, &grants);
     if values.has(IS_NEW) {
-        return Ok(Vec::from_iter(lacking));
+        return Ok(rival().into_iter().chain(lacking).collect());
     }
     let is_limited = values.is_watching() && lacking.is_some();
     let read = if is_limited { read_settings } else { read_server };
@@ -46,6 +46,7 @@ pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
     } else {
         lacking
     });
+    all.extend(rival());
     all.extend(relays::find(values, &sockets(&own)));
     all.extend(of_host(side, own.settings.get("datadir").as_ref())?);
     if !values.is_primary()? {
@@ -63,6 +64,21 @@ pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
         all.push(Finding::new(Risk, "replication", &format!("it could not follow after a move: {error:#}")));
     }
     Ok(all)
+}
+
+pub(super) fn rival() -> Option<Finding> {
+    rivals::find(
+        &["mysql"],
+        &[
+            "global read_only 0",
+            "global read_only off",
+            "global read_only false",
+            "stop replica",
+            "stop slave",
+            "reset replica",
+            "reset slave",
+        ],
+    )
 }
 
 fn sockets(own: &Server) -> Vec<PathBuf> {

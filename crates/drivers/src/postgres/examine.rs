@@ -28,6 +28,7 @@ use crate::host::unit::{Unit, has_systemd};
 use crate::host::{boot_guard, files};
 use crate::pgbouncer::settings::SOCKET_PREFIX;
 use crate::relays;
+use crate::rivals;
 
 const PROGRAMS: [&str; 6] = ["postgres", "psql", "pg_ctl", "pg_controldata", "pg_basebackup", "pg_rewind"];
 const OF_SUPERUSER: [&str; 7] =
@@ -129,9 +130,10 @@ pub(super) fn rival(side: &Side) -> Option<Finding> {
         Some(of_rival("Patroni", "pause it, and then stop and disable it on all hosts"))
     } else if side.file("postgresql-auto-failover.conf").exists() && runs("pg_autoctl") {
         Some(of_rival("pg_auto_failover", "stop and disable pg_autoctl on all hosts"))
+    } else if runs("repmgrd") && libraries().is_some_and(|names| names.contains("repmgr")) {
+        Some(of_rival("repmgrd", "stop and disable it on all hosts"))
     } else {
-        (libraries()?.contains("repmgr") && runs("repmgrd"))
-            .then(|| of_rival("repmgrd", "stop and disable it on all hosts"))
+        rivals::pgpool().or_else(|| rivals::find(&["pgsql", "pgsqlms"], &["promote", "pg_promote"]))
     }
 }
 

@@ -12,6 +12,7 @@ use crate::findings::{about, not_examined, of_rival, of_unit, require_accepted, 
 use crate::host::daemon::Daemon;
 use crate::host::{boot_guard, files, owner};
 use crate::relays;
+use crate::rivals;
 
 /// A transaction checks these without running them.
 const QUEUED_COMMANDS: [&[&str]; 6] = [
@@ -70,9 +71,10 @@ pub(super) fn require_setup(side: &Side, session: &mut Session) -> Result<()> {
 pub(super) fn rival(session: &mut Session) -> Result<Option<Finding>> {
     let subscribers: Option<(String, u64)> =
         unless_forbidden(session.ask(&["PUBSUB", "NUMSUB", "__sentinel__:hello"]))?;
-    Ok(subscribers
-        .filter(|(_, count)| *count > 0)
-        .map(|_| of_rival("Sentinel", "stop and disable all sentinels")))
+    Ok(match subscribers {
+        Some((_, 1..)) => Some(of_rival("Sentinel", "stop and disable all sentinels")),
+        _ => rivals::find(&["redis"], &["replicaof no one", "slaveof no one"]),
+    })
 }
 
 fn read_server(session: &mut Session) -> Result<Server> {
