@@ -271,16 +271,35 @@ def promoted_beside_a_dead_agent(shop: Shop) -> None:
         shop.world.power_off("east")
         shop.west.control("promote")
     shop.await_page("Baton opens no side until you choose")
+    shop.world.kill("keeper", "west")
+    wait_for("a missing keeper", lambda: "west missing" in shop.cluster.baton("service", "show", "shop"))
     shop.boot("east")
     wait_for("an answer of east", lambda: "east is stopped" in shop.cluster.baton("service", "show", "shop"))
     shop.east.control("start")
     wait_for("the fenced primary", lambda: "east is fenced" in shop.cluster.baton("service", "show", "shop"))
     assert not shop.client.side()
+    shop.world.spawn("keeper", "west")
     shop.cluster.baton("service", "discard", "shop", "west", "--reason", "a forgotten tool")
     wait_for("writes in east", lambda: shop.client.side() == "east")
     shop.world.spawn("agent", "west")
     shop.await_page("no failover has accounted for their loss")
     shop.cluster.baton("service", "discard", "shop", "west", "--reason", "the same commits")
+
+
+@group.trial(REWINDS)
+def promoted_long_before_the_primary_crashes(shop: Shop) -> None:
+    """East has served since, so Baton starts it again without a person."""
+    shop.manage()
+    wait_for("a keeper that has seen the replica", (ROOT / "keeper-west/shop.replica").exists)
+    shop.world.kill("agent", "west")
+    shop.west.control("promote")
+    wait_for("the fence", lambda: "west closed" in shop.cluster.baton("service", "show", "shop"))
+    wait_for("a missing agent", lambda: "west-1 in west does not answer" in shop.cluster.baton("service", "show", "shop"))
+    shop.east.control("stop", "-m", "immediate")
+    shop.client.await_writes()
+    shop.world.spawn("agent", "west")
+    shop.await_page("no failover has accounted for their loss")
+    shop.cluster.baton("service", "discard", "shop", "west", "--reason", "a forgotten tool")
 
 
 @group.trial(REWINDS)

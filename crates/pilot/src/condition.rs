@@ -107,18 +107,15 @@ impl<'a> Facts<'a> {
     fn may_have_newest_commits(&self, region: &str) -> bool {
         let (service, side) = (&self.service, self.side(region));
         let Some(served) = service.record.served.filter(|_| !side.may_discard) else { return false };
-        if side.has_own_commits() {
-            return service.is_open(region) || self.ports_since_ms(region) > served.time_ms;
-        }
         // Without an agent, only the keeper can tell.
-        let Some((lease, own)) = service.lease_of(region) else { return false };
-        let mut keepers =
-            lease.members(own).iter().filter_map(|member| lease.seen().keepers[member].as_ref());
-        !self.is(region, Role::Standby)
-            && keepers.any(|keeper| {
-                keeper.is_promoted
-                    || keeper.opening.as_ref().is_some_and(|opening| opening.wall_ms > served.wall_ms)
-            })
+        let opened_ms =
+            self.state.service(service.name).and_then(|(_, record)| record.opened_wall_ms(region));
+        let was_opened = opened_ms > Some(served.wall_ms) || side.promoted_ms > Some(served.time_ms);
+        if side.has_own_commits() && side.promoted_ms.is_none() {
+            service.is_open(region) || self.ports_since_ms(region) > served.time_ms
+        } else {
+            was_opened && !self.is(region, Role::Standby)
+        }
     }
 
     /// Such sides, while the primary is not known to be open.

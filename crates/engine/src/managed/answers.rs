@@ -113,6 +113,7 @@ impl ManagedState {
         let Some(side) = self.sides.get_mut(region) else { return };
         side.note_answer(&status, self.history.newest(), may_start_writing, asked, now, rules);
         let is_primary = self.primary.as_deref() == Some(region);
+        side.promoted_ms.take_if(|ms| *ms < asked.time_ms && (is_primary || status.role == Role::Standby));
         let has_clients = match &status.traffic {
             Some(traffic) => side.share.is_in() == Some(true) && traffic.errors < traffic.requests.max(1),
             None => is_primary && (is_open || status.position.is_none()),
@@ -165,6 +166,12 @@ impl ManagedState {
             Err(why) => {
                 examination.failure = Some(StatusFailure::after(examination.failure.as_ref(), why, now_ms))
             }
+        }
+    }
+
+    pub(crate) fn note_outside_promotion(&mut self, region: &str, now_ms: u64) {
+        if let Some(side) = self.sides.get_mut(region) {
+            side.promoted_ms.get_or_insert(now_ms);
         }
     }
 

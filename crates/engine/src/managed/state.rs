@@ -209,6 +209,9 @@ pub struct SideState {
     /// While its server starts, and so reports no position: the last one that it has reported.
     #[serde(with = "since_8")]
     pub(crate) position_before_start: Option<u64>,
+    /// When its keeper reported that it has fenced a replica that somebody else has promoted.
+    #[serde(with = "since_8")]
+    pub promoted_ms: Option<u64>,
 }
 
 /// The results of `examine` on one side.

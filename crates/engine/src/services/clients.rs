@@ -52,6 +52,11 @@ impl ServiceState {
     pub fn ports_since_ms(&self, region: &str) -> u64 {
         self.sides.get(region).map_or(0, |side| side.history.health_since_ms)
     }
+
+    /// When a person last opened a side without a permit, by the clock of its host.
+    pub fn opened_wall_ms(&self, region: &str) -> Option<i64> {
+        self.sides.get(region)?.history.opened_wall_ms
+    }
 }
 
 impl Services {
