@@ -83,7 +83,6 @@ impl Keeper {
     /// The next request, with these facts about the host.
     pub fn report(&self, host: Status, now_ms: u64) -> Report {
         Report {
-            answered: Vec::new(),
             status: Status {
                 keeper: self.id.clone(),
                 permit: self.permit.clone(),
@@ -98,6 +97,7 @@ impl Keeper {
             is_leaving: false,
             process: 0,
             is_new: false,
+            answered: Vec::new(),
         }
     }
 

@@ -198,7 +198,8 @@ impl Leader {
             Some((report.quiet_ms.saturating_add(age_ms), report.holder_answers?))
         });
         let relayed = relayed.filter(|(quiet_ms, _)| *quiet_ms < HEARD_TIMEOUT_MS).min();
-        let relayed = relayed.filter(|_| holders.iter().any(|side| heard(side).is_none()));
+        // A clone that has given way is heard, and says nothing about its original.
+        let relayed = relayed.filter(|_| holders.iter().any(|side| bound(side).is_none()));
         seen.holder_answers = direct.max(relayed.map(|(_, answers)| answers)).or(if is_new {
             known.holder_answers
         } else {

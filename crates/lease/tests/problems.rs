@@ -20,7 +20,7 @@ struct Pair {
 impl Pair {
     fn new() -> Pair {
         let regions = ["east", "west"].map(str::to_owned);
-        let id = |region: String| KeeperId::new(region, String::new(), String::new(), String::new());
+        let id = |region: String| KeeperId::new(region.clone(), region.clone(), region, String::new());
         let keepers = regions.clone().map(|region| Keeper::start(id(region), None, 0));
         let mut host = Status::default();
         (host.is_open, host.is_listening) = (true, true);
@@ -163,4 +163,17 @@ fn a_new_keeper_gets_no_answer_while_its_original_reaches_only_the_other_keeper(
         leader.hear(&lease, other.clone(), now_ms);
         assert_eq!(leader.doubt(&clone, now_ms), doubt);
     }
+}
+
+#[test]
+fn a_closed_stranger_does_not_outweigh_the_keeper_that_hears_the_holder() {
+    let Pair { mut leader, lease, keepers, hosts, now_ms, .. } = Pair::new();
+    let now_ms = now_ms + 60_000;
+    let [mut stranger, mut other] =
+        [EAST, WEST].map(|side| keepers[side].report(hosts[side].clone(), now_ms));
+    (stranger.status.keeper.journal, stranger.status.is_open) = ("another".into(), false);
+    (other.holder_answers, other.quiet_ms) = (Some(true), 0);
+    leader.hear(&lease, stranger, now_ms);
+    leader.hear(&lease, other, now_ms);
+    assert_eq!(leader.observe(&lease, |_| true, now_ms).0.holder_answers, Some(true));
 }
