@@ -115,11 +115,14 @@ def keepalived(world: World) -> None:
     east, west = Redis("east"), Redis("west")
     east.begin(None, False)
     west.begin(east, False)
-    script = write_file("master.sh", "#!/bin/sh\necho redis-cli REPLICAOF NO ONE\n")
+    folder = ROOT / "keepalived"
+    folder.mkdir()
+    script = folder / "master.sh"
+    script.write_text("#!/bin/sh\necho redis-cli REPLICAOF NO ONE\n")
     instance = f"vrrp_instance shop {{\ninterface eth0\nvirtual_router_id 1\nnotify_master {script}\n}}\n"
-    world.spawn("rival", "west", "keepalived", "-nlP", f"--use-file={write_file('keepalived.conf', instance)}", "-p", ROOT / "a.pid", "-r", ROOT / "b.pid")
+    world.spawn("rival", "west", "keepalived", "-nlP", f"--use-file={write_file('keepalived/keepalived.conf', instance)}", "-p", ROOT / "a.pid", "-r", ROOT / "b.pid")
     assert_refused("keepalived")
-    write_file("master.sh", "#!/bin/sh\necho the address has moved\n")
+    script.write_text("#!/bin/sh\necho the address has moved\n")
     hand_over()
 
 

@@ -1,4 +1,4 @@
-//! Finds the programs on this host that fail a server over, as their settings show.
+//! Finds the programs on this host that may fail a server over, as their settings show.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,50 +9,59 @@ use crate::findings::of_rival;
 use crate::host::owner::as_agent;
 use crate::host::process::Process;
 
+/// The kernel's short name for `pacemaker-controld`, which also works on without `pacemakerd`.
+const PACEMAKER: &str = "pacemaker-contr";
+const PACEMAKER_FILES: &[&str] = &["/var/lib/pacemaker/cib/cib.xml"];
 const PGPOOL_FILES: &[&str] =
     &["/etc/pgpool2/pgpool.conf", "/etc/pgpool-II/pgpool.conf", "/usr/local/etc/pgpool.conf"];
-const PACEMAKER_FILES: &[&str] = &["/var/lib/pacemaker/cib/cib.xml"];
 const KEEPALIVED_FILES: &[&str] = &["/etc/keepalived/keepalived.conf"];
-/// Settings include a file, which names a script, which calls another.
-const MAX_DEPTH: u8 = 3;
+const MAX_FILES: usize = 200;
+
+/// A file with the settings of a program that runs.
+struct Settings {
+    process: Process,
+    path: PathBuf,
+    text: String,
+}
+
+/// The tools that work with any database. `names` are those of the database and its programs, in lower case.
+pub(crate) fn find(names: &[&str]) -> Option<Finding> {
+    pacemaker(names).or_else(|| keepalived(names))
+}
 
 /// Pgpool-II, if it has a command for failovers.
 pub(crate) fn pgpool() -> Option<Finding> {
-    let has_command = |(_, text): &(Process, String)| has_failover_command(text);
-    as_agent(|| read_settings("pgpool", PGPOOL_FILES).iter().any(has_command))
-        .then(|| of_rival("Pgpool-II", "remove its failover_command on all hosts, and reload it"))
+    as_agent(|| read_settings("pgpool", PGPOOL_FILES).iter().any(|file| has_failover_command(&file.text)))
+        .then(|| of_rival("Pgpool-II", "empty its failover_command on all hosts, and reload it"))
 }
 
-/// The tools that work with any database. `agents` are its resource agents, and `promotions` the commands that promote it.
-pub(crate) fn find(agents: &[&str], promotions: &[&str]) -> Option<Finding> {
-    pacemaker(agents).or_else(|| keepalived(promotions))
-}
-
-/// Pacemaker, if it has a resource of one of these types.
-fn pacemaker(agents: &[&str]) -> Option<Finding> {
+/// Pacemaker, if it has a resource for the database.
+fn pacemaker(names: &[&str]) -> Option<Finding> {
     let has_resource =
-        |(_, text): &(Process, String)| agents.iter().any(|name| text.contains(&format!(" type=\"{name}\"")));
-    as_agent(|| read_settings("pacemakerd", PACEMAKER_FILES).iter().any(has_resource)).then(|| {
+        |file: &Settings| names.iter().any(|name| file.text.contains(&format!(" type=\"{name}")));
+    as_agent(|| read_settings(PACEMAKER, PACEMAKER_FILES).iter().any(has_resource)).then(|| {
         of_rival("Pacemaker", "put its cluster into maintenance mode, and then disable it on all hosts")
     })
 }
 
-/// keepalived, if a script that it notifies has one of these commands.
-fn keepalived(promotions: &[&str]) -> Option<Finding> {
-    let promotes = |(process, text): &(Process, String)| {
-        let read = |path: &Path| process.read_settings(path);
-        notified_lines(text, &read, false, MAX_DEPTH).iter().any(|line| has_words(line, promotions))
-    };
-    as_agent(|| read_settings("keepalived", KEEPALIVED_FILES).iter().any(promotes)).then(|| {
-        of_rival("keepalived", "remove the promotion from its notify scripts on all hosts, and reload it")
-    })
+/// keepalived, if it has to do with the database. Only a person can tell what its scripts do.
+fn keepalived(names: &[&str]) -> Option<Finding> {
+    let search = |file: &Settings| find_mention(&file.path, names, |path| file.process.read_settings(path));
+    let file = as_agent(|| read_settings("keepalived", KEEPALIVED_FILES).iter().find_map(search))?;
+    let remedy = format!(
+        "{} names the database, so stop keepalived, or check its scripts and accept `rival:keepalived`",
+        file.display()
+    );
+    Some(of_rival("keepalived", &remedy).about(vec!["keepalived".to_owned()]))
 }
 
-/// The settings of a program that runs: the files that its arguments name, or else the usual ones.
-fn read_settings(program: &str, usual: &[&str]) -> Vec<(Process, String)> {
+/// The files that the arguments of a program name, or else the usual ones.
+fn read_settings(program: &str, usual: &[&str]) -> Vec<Settings> {
     let all =
         Vec::from_iter(Process::all().filter(|process| process.runs(program) && process.shares_network()));
-    let read = |process: Process, path: &str| Some((process, process.read_settings(path.as_ref())?));
+    let read = |process: Process, path: &str| {
+        Some(Settings { process, path: path.into(), text: process.read_settings(path.as_ref())? })
+    };
     let mut named = Vec::new();
     for process in &all {
         let arguments = process.arguments();
@@ -76,58 +85,33 @@ fn has_failover_command(settings: &str) -> bool {
         .is_some_and(|value| value.chars().find(|sign| !is_blank(*sign)).is_some_and(|sign| sign != '#'))
 }
 
-/// The `notify` lines of keepalived's settings, and all lines of the scripts that they name.
-fn notified_lines(
-    text: &str,
-    read: &dyn Fn(&Path) -> Option<String>,
-    is_script: bool,
-    depth: u8,
-) -> Vec<String> {
-    let mut all = Vec::new();
-    for line in text.lines().map(str::trim).filter(|line| !line.starts_with('#')) {
-        let is_command = is_script || line.starts_with("notify");
-        if depth > 0 && (is_command || line.starts_with("include")) {
-            let words = line.split(|sign: char| sign.is_whitespace() || "\"';".contains(sign));
-            let files = words.flat_map(|word| named_files(word, is_command));
-            for inner in files
-                .filter_map(|file| read(&file))
-                .filter(|inner| !is_command || is_shell_script(inner, is_script))
-            {
-                all.extend(notified_lines(&inner, read, is_command, depth - 1));
+/// The first file with one of the names: the settings, a file in their own directory, or one that any of these names.
+fn find_mention(settings: &Path, names: &[&str], read: impl Fn(&Path) -> Option<String>) -> Option<PathBuf> {
+    let folder = settings.parent().filter(|folder| folder.components().count() > 2);
+    let mut paths = Vec::from_iter([Some(settings), folder].into_iter().flatten().map(Path::to_owned));
+    for next in 0..MAX_FILES {
+        let path = paths.get(next)?.clone();
+        let text = read(&path).filter(|text| !text.contains('\0')).unwrap_or_default();
+        let lines = Vec::from_iter(text.lines().map(str::trim).filter(|line| !line.starts_with(['#', '!'])));
+        if lines
+            .iter()
+            .map(|line| line.to_lowercase())
+            .any(|line| names.iter().any(|name| line.contains(name)))
+        {
+            return Some(path);
+        }
+        let words = lines
+            .iter()
+            .flat_map(|line| line.split(|sign: char| sign.is_whitespace() || "\"';=".contains(sign)));
+        let entries = folder.filter(|folder| path.starts_with(folder)).and_then(|_| fs::read_dir(&path).ok());
+        let inner = entries.into_iter().flatten().flatten().map(|entry| entry.path());
+        for further in words.map(PathBuf::from).filter(|word| word.is_absolute()).chain(inner) {
+            if paths.len() < MAX_FILES && !paths.contains(&further) {
+                paths.push(further);
             }
         }
-        all.extend(is_command.then(|| line.to_owned()));
     }
-    all
-}
-
-/// A script also names its log, and programs.
-fn is_shell_script(text: &str, is_nested: bool) -> bool {
-    !text.contains('\0') && (!is_nested || text.starts_with("#!"))
-}
-
-/// An `include` may have a pattern, which counts as its whole directory.
-fn named_files(word: &str, is_command: bool) -> Vec<PathBuf> {
-    let path = Path::new(word);
-    match path.parent().filter(|_| !is_command && word.contains('*')) {
-        _ if !path.is_absolute() => Vec::new(),
-        Some(folder) => {
-            fs::read_dir(folder).into_iter().flatten().flatten().map(|file| file.path()).collect()
-        }
-        None => vec![path.to_owned()],
-    }
-}
-
-/// Whether a line has all words of one of the commands in a row, whatever their case and the signs between them.
-fn has_words(line: &str, commands: &[&str]) -> bool {
-    let line = line.to_lowercase();
-    let words = Vec::from_iter(
-        line.split(|sign: char| !sign.is_alphanumeric() && sign != '_').filter(|word| !word.is_empty()),
-    );
-    commands
-        .iter()
-        .map(|command| Vec::from_iter(command.split(' ')))
-        .any(|command| words.windows(command.len()).any(|part| part == command))
+    None
 }
 
 #[cfg(test)]
@@ -143,25 +127,19 @@ mod tests {
     }
 
     #[test]
-    fn keepalived_promotes_only_by_the_scripts_that_it_notifies() {
-        let read = |path: &Path| {
-            let text = match path.to_str()? {
-                "/etc/more.conf" => "notify_master \"/etc/master.sh now\"",
-                "/etc/master.sh" => "#!/bin/sh\n/etc/open.sh >> /var/log/open",
-                "/etc/open.sh" => "#!/bin/sh\nmysql -e 'SET GLOBAL read_only=OFF'",
-                "/etc/mail.sh" => "#!/bin/sh\n# SET GLOBAL read_only=OFF\n/bin/mail < /var/log/open",
-                "/var/log/open" => "SET GLOBAL read_only=OFF",
-                "/bin/mail" => "\0SET GLOBAL read_only=OFF",
-                _ => return None,
-            };
-            Some(text.to_owned())
+    fn a_database_is_found_in_the_directory_of_the_settings_and_in_the_scripts_that_they_name() {
+        let root = tempfile::tempdir().unwrap();
+        let write = |name: &str, text: &str| {
+            let path = root.path().join(name);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(&path, text).unwrap();
+            path
         };
-        let promotes = |settings: &str| {
-            let lines = notified_lines(settings, &read, false, MAX_DEPTH);
-            lines.iter().any(|line| has_words(line, &["global read_only off"]))
-        };
-        assert!(promotes("include /etc/more.conf"));
-        assert!(promotes("  notify_master \"mysql -e 'set global read_only = off'\""));
-        assert!(!promotes("notify /etc/mail.sh\nscript /etc/open.sh\n# notify /etc/open.sh"));
+        let (script, program) = (write("bin/a.sh", "Redis().slaveof()"), write("bin/mail", "\0redis"));
+        let settings = write("etc/main.conf", &format!("! redis\nnotify {}\n", program.display()));
+        let search = || find_mention(&settings, &["redis"], |path| fs::read_to_string(path).ok());
+        assert_eq!(search(), None);
+        write("etc/conf.d/more.conf", &format!("$PROMOTE={}\n", script.display()));
+        assert_eq!(search(), Some(script));
     }
 }

@@ -67,18 +67,7 @@ pub(super) fn find(side: &Side) -> Result<Vec<Finding>> {
 }
 
 pub(super) fn rival() -> Option<Finding> {
-    rivals::find(
-        &["mysql"],
-        &[
-            "global read_only 0",
-            "global read_only off",
-            "global read_only false",
-            "stop replica",
-            "stop slave",
-            "reset replica",
-            "reset slave",
-        ],
-    )
+    rivals::find(&["mysql"])
 }
 
 fn sockets(own: &Server) -> Vec<PathBuf> {

@@ -133,7 +133,7 @@ pub(super) fn rival(side: &Side) -> Option<Finding> {
     } else if runs("repmgrd") && libraries().is_some_and(|names| names.contains("repmgr")) {
         Some(of_rival("repmgrd", "stop and disable it on all hosts"))
     } else {
-        rivals::pgpool().or_else(|| rivals::find(&["pgsql", "pgsqlms"], &["promote", "pg_promote"]))
+        rivals::pgpool().or_else(|| rivals::find(&["pgsql", "psql", "postgres", "pg_ctl"]))
     }
 }
 

@@ -73,7 +73,7 @@ pub(super) fn rival(session: &mut Session) -> Result<Option<Finding>> {
         unless_forbidden(session.ask(&["PUBSUB", "NUMSUB", "__sentinel__:hello"]))?;
     Ok(match subscribers {
         Some((_, 1..)) => Some(of_rival("Sentinel", "stop and disable all sentinels")),
-        _ => rivals::find(&["redis"], &["replicaof no one", "slaveof no one"]),
+        _ => rivals::find(&["redis", "valkey"]),
     })
 }
 
