@@ -122,8 +122,9 @@ def keepalived(world: World) -> None:
     instance = f"vrrp_instance shop {{\ninterface eth0\nvirtual_router_id 1\nnotify_master {script}\n}}\n"
     world.spawn("rival", "west", "keepalived", "-nlP", f"--use-file={write_file('keepalived/keepalived.conf', instance)}", "-p", ROOT / "a.pid", "-r", ROOT / "b.pid")
     assert_refused("keepalived")
-    script.write_text("#!/bin/sh\necho the address has moved\n")
-    hand_over()
+    file = attempt(*BATON, "discover").stdout
+    run(*BATON, "apply", "-", text=file.replace("\nspec:\n", "\nspec:\n  with: {accept: ['rival:keepalived']}\n"))
+    await_serving()
 
 
 @group.trial(suite=Suite.CI, needs=tuple(redis.NEEDS))
