@@ -391,6 +391,8 @@ impl World {
             || self.has(|fault| *fault == Restore)
             || self.may_have_served_unseen()
             || (self.setting.is_synchronous() || has_stood_still) && self.has_lost_data()
+            // A crashed server without a position answers like one that has lost its data.
+            || has_stood_still && self.has(|fault| matches!(fault, Crash(_))) && !self.setting.reads_files()
             || self
                 .story
                 .iter()
@@ -561,6 +563,10 @@ impl World {
 }
 
 impl Setting {
+    /// Whether `status` has the position of a stopped server.
+    pub(crate) fn reads_files(self) -> bool {
+        !matches!(self, Setting::WithApplication | Setting::Guarded)
+    }
     pub(crate) const ALL: [Setting; 8] = [
         Setting::Database,
         Setting::WithApplication,

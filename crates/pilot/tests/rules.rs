@@ -45,7 +45,9 @@ fn a_promotion_that_fails_does_not_lower_the_loss_of_the_next() {
 #[test]
 fn an_empty_disk_does_not_prove_that_a_starting_primary_took_no_write() {
     let story = [(CrashAndRecover(0), 10_000), (PowerOff(1), 10_000), (Repair(1), 0), (EmptyDisk(0), 0)];
-    require_rule(since::UNSEEN_STARTS, Setting::Database, &story, Harm::FalseAnnouncement);
+    for setting in [Setting::Database, Setting::WithApplication] {
+        require_rule(since::UNSEEN_STARTS, setting, &story, Harm::FalseAnnouncement);
+    }
 }
 
 #[test]

@@ -495,8 +495,7 @@ impl World {
         if !self.reaches_leader(side) || agent.is_dead {
             return;
         }
-        let mut outputs =
-            server.status(self.now_ms, !matches!(self.setting, Setting::WithApplication | Setting::Guarded));
+        let mut outputs = server.status(self.now_ms, self.setting.reads_files());
         if self.setting.is_synchronous() && server.role(self.now_ms) == Role::Primary {
             let waiting = if self.is_confirmed(side) { "synchronous" } else { "blocked" };
             let is_alone = server.awaits.is_empty() || server.named_by != self.variable(side, SERVER_NUMBERS);
