@@ -6,7 +6,7 @@ use baton_engine::plans::Plans;
 use baton_engine::run::Run;
 use baton_engine::scope;
 use baton_engine::step::{Attempt, Direction, Status};
-use baton_plan::plan::{Plan, StepIndex};
+use baton_plan::plan::{Action, Plan, StepIndex};
 
 /// The critical path of a run: first the steps of its own plan, in order, then those inside of them. In a fan-out, the
 /// item that ended last counts.
@@ -78,10 +78,10 @@ pub(crate) fn critical_path(plan: &Plan, steps: &[Option<(u64, u64)>]) -> Vec<St
         // A barrier may have ended before some of its needs.
         let need =
             needs.into_iter().filter(|need| ended(*need) <= ended(index)).max_by_key(|need| ended(*need));
-        next = match need.and_then(ended) {
-            Some(end) if end >= began => need,
-            _ => find_blocker(began, index).or(need),
-        };
+        // A gate wants no slot. It begins late only because the leader evaluates it first.
+        let is_gate = matches!(plan.steps[index].work.action, Action::Gate(_));
+        let was_held = !is_gate && need.and_then(ended).is_none_or(|end| end < began);
+        next = find_blocker(began, index).filter(|_| was_held).or(need);
     }
     path.reverse();
     path
@@ -107,4 +107,25 @@ fn nearest_executed_needs(
         }
     }
     needs
+}
+
+#[cfg(test)]
+mod tests {
+    use super::critical_path;
+
+    #[test]
+    fn a_step_that_ends_as_another_begins_has_held_it_up_unless_that_is_a_gate() {
+        let path = |last: &str| {
+            let text = format!(
+                "apiVersion: baton/v1\nkind: Plan\nmetadata: {{name: shop}}\nspec:\n  steps:
+    - {{name: need, region: west, idempotent: true, command: a}}
+    - {{name: other, region: west, idempotent: true, command: b}}
+    - {{name: last, needs: [need], {last}}}"
+            );
+            let plan = baton_plan::check(&text).unwrap_or_else(|problems| panic!("{problems:?}")).plan;
+            critical_path(&plan, &[Some((0, 10)), Some((0, 12)), Some((12, 20))])
+        };
+        assert_eq!(path("region: west, idempotent: true, command: c"), [1, 2]);
+        assert_eq!(path("gate: run.drill"), [0, 2]);
+    }
 }
