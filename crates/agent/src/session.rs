@@ -6,7 +6,6 @@ mod convert;
 mod pace;
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -156,7 +155,7 @@ pub(crate) async fn run(
         };
         let (ended, silent, servers) = tokio::select! {
             ended = session.exchange_messages(&mut outbound) => ended,
-            never = leader_search.keep_connections_open() => match never {},
+            never = leader_search.keep_connections_open() => never,
         };
         leader_search.learn(servers);
         if let Some(routes) = &identity.routes {
@@ -234,10 +233,7 @@ impl Session<'_> {
         (ended, Duration::from_nanos(silent_ns), self.link.welcome.servers)
     }
 
-    async fn exchange(
-        &mut self,
-        outbound: &mut UnboundedReceiver<ToLeader>,
-    ) -> Result<Infallible, SessionEnd> {
+    async fn exchange(&mut self, outbound: &mut UnboundedReceiver<ToLeader>) -> Result<!, SessionEnd> {
         // Drop messages for the previous leader. The ledger decides anew what to send to this one.
         while outbound.try_recv().is_ok() {}
         tracing::info!(leader = self.link.welcome.leader, term = self.link.welcome.term, "connected");

@@ -7,7 +7,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{Html, IntoResponse, Response};
 use baton_client::{Client, Error};
-use maud::{Markup, html};
+use maud::html;
 
 use crate::feeds::{Feeds, PageVersion};
 use crate::forecaster::Forecaster;
@@ -59,7 +59,7 @@ pub(crate) struct PageOptions {
     /// The step that is opened on the page of a run.
     pub(crate) step: Option<String>,
     /// The forecast on the page of a plan.
-    pub(crate) forecast: Option<Markup>,
+    pub(crate) forecast: Option<maud::Html>,
 }
 
 impl App {
@@ -112,8 +112,8 @@ impl App {
             search: "",
         };
         let content = rendered.markup();
-        let body = html! { (forms.unplaced_notice(&content.0)) (content) };
-        Html(layout::render(&head, &body).0).into_response()
+        let body = html! { (forms.unplaced_notice(&content.clone().into_string())) (content) };
+        Html(layout::render(&head, &body).into_string()).into_response()
     }
 }
 
@@ -121,11 +121,11 @@ pub(crate) fn error_page(error: &Error) -> Response {
     error_page_with(error, &html! {})
 }
 
-fn error_page_with(error: &Error, notice: &Markup) -> Response {
+fn error_page_with(error: &Error, notice: &maud::Html) -> Response {
     let status = match error {
         Error::NotFound(_) => StatusCode::NOT_FOUND,
         Error::Usage(_) => StatusCode::BAD_REQUEST,
         _ => StatusCode::SERVICE_UNAVAILABLE,
     };
-    (status, Html(layout::render_error(&error.to_string(), notice).0)).into_response()
+    (status, Html(layout::render_error(&error.to_string(), notice).into_string())).into_response()
 }

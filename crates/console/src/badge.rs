@@ -5,7 +5,7 @@ use baton_client::view::{
     Service, StepStatus, StepView, Verdict,
 };
 use baton_report::services::{Duty, usual_word};
-use maud::{Markup, Render, html};
+use maud::{Html, Output, ToHtml, html};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Badge {
@@ -21,13 +21,13 @@ impl Badge {
     }
 }
 
-impl Render for Badge {
-    fn render(&self) -> Markup {
-        html! { span class={ "state " (self.class) } { (glyph(self.glyph)) (self.word) } }
+impl ToHtml for Badge {
+    fn append_html_to(&self, output: &mut Output) {
+        output.push(html! { span class={ "state " (self.class) } { (glyph(self.glyph)) (self.word) } });
     }
 }
 
-pub(crate) fn glyph(name: &str) -> Markup {
+pub(crate) fn glyph(name: &str) -> Html {
     html! { svg class="g" aria-hidden="true" { use href={ "#g-" (name) } {} } }
 }
 

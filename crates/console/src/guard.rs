@@ -91,5 +91,5 @@ pub(crate) fn foreign_form_page() -> Response {
 }
 
 fn forbidden_page(why: &str) -> Response {
-    (StatusCode::FORBIDDEN, Html(render_error(why, &maud::html! {}).0)).into_response()
+    (StatusCode::FORBIDDEN, Html(render_error(why, &maud::html! {}).into_string())).into_response()
 }

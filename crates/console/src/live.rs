@@ -1,6 +1,5 @@
 //! Sends the changes of a page to the browsers that show it, as server-sent events.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -74,17 +73,13 @@ async fn stream(app: &App, page: &PageId, query: &LiveQuery, headers: &HeaderMap
             stream.subscription.latest(0).await.ok().filter(|latest| latest.version != stream.version);
         let again = Event::default().event("poll").retry(POLL_INTERVAL).data("later");
         let events = latest.map(|latest| event(&latest.full_update())).into_iter().chain([again]);
-        return (
-            unbuffered,
-            [(header::CONNECTION, "close")],
-            Sse::new(iter(events.map(Ok::<_, Infallible>))),
-        )
+        return (unbuffered, [(header::CONNECTION, "close")], Sse::new(iter(events.map(Ok::<_, !>))))
             .into_response();
     };
     let events = unfold((stream, permit, true), |(mut stream, permit, is_first)| async move {
         let update = if is_first { stream.first().await } else { stream.next().await }?;
         stream.version = update.version;
-        Some((Ok::<_, Infallible>(event(&update)), (stream, permit, false)))
+        Some((Ok::<_, !>(event(&update)), (stream, permit, false)))
     });
     (unbuffered, Sse::new(events).keep_alive(KeepAlive::new().interval(Duration::from_secs(5))))
         .into_response()

@@ -34,7 +34,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use baton_client::{Client, Error};
-use maud::Markup;
+use maud::Html;
 
 use crate::address;
 use crate::rendered_page::RenderedPage;
@@ -191,7 +191,7 @@ impl PageData {
     }
 
     /// The details of one step of a run.
-    pub(crate) fn render_step(&self, name: &str, forms: &FormOptions) -> Result<Markup, Error> {
+    pub(crate) fn render_step(&self, name: &str, forms: &FormOptions) -> Result<Html, Error> {
         let step = self.run().and_then(|data| data.render_step(name, PageClock(Some(self.now_ms())), forms));
         step.ok_or_else(|| Error::NotFound(format!("The run has no step {name}.")))
     }

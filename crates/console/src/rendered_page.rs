@@ -1,6 +1,6 @@
 //! A page in parts. A change is rendered once for all browsers, and only the changed parts are sent.
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use serde_json::{Value, json};
 
 use crate::text::replace_controls;
@@ -8,8 +8,8 @@ use crate::text::replace_controls;
 /// Marks the position of the rows in a part. Text from users is escaped, so it cannot contain this.
 const ROWS_SLOT: &str = "<slot></slot>";
 
-pub(crate) fn rows_slot() -> Markup {
-    PreEscaped(ROWS_SLOT.to_owned())
+pub(crate) fn rows_slot() -> Html {
+    Html::from_already_escaped(ROWS_SLOT.to_owned())
 }
 
 /// An element with an id, and the rows in it.
@@ -25,8 +25,8 @@ pub(crate) struct Part {
 }
 
 impl Part {
-    pub(crate) fn new(id: &'static str, element: Markup) -> Part {
-        Part { id, element: replace_controls(element.0), ..Part::default() }
+    pub(crate) fn new(id: &'static str, element: Html) -> Part {
+        Part { id, element: replace_controls(element.into_string()), ..Part::default() }
     }
 
     pub(crate) fn with_rows(self, rows: Vec<(String, String)>) -> Part {
@@ -42,12 +42,12 @@ impl Part {
         Part { is_newest_first: true, ..self }
     }
 
-    pub(crate) fn markup(&self) -> Markup {
+    pub(crate) fn markup(&self) -> Html {
         let Some((before, after)) = self.element.split_once(ROWS_SLOT) else {
-            return PreEscaped(self.element.clone());
+            return Html::from_already_escaped(self.element.clone());
         };
         let rows = self.rows.iter().map(|(_, row)| row.as_str());
-        PreEscaped([before].into_iter().chain(rows).chain([after]).collect())
+        Html::from_already_escaped([before].into_iter().chain(rows).chain([after]).collect())
     }
 
     fn diff(&self, old: &Part, patch: &mut Patch) {
@@ -56,7 +56,7 @@ impl Part {
             false => self.rows.iter().map(|(id, _)| id).eq(old.rows.iter().map(|(id, _)| id)).then_some(0),
         };
         let Some(added) = added.filter(|_| self.element == old.element) else {
-            patch.replace.push(json!([self.id, self.markup().0]));
+            patch.replace.push(json!([self.id, self.markup().into_string()]));
             return;
         };
         if added > 0 {
@@ -81,25 +81,25 @@ struct Patch {
 pub(crate) struct RenderedPage {
     pub(crate) title: String,
     pub(crate) parts: Vec<Part>,
-    pub(crate) arrange: fn(&[Markup]) -> Markup,
+    pub(crate) arrange: fn(&[Html]) -> Html,
 }
 
 impl RenderedPage {
     /// A page with its parts below each other.
     pub(crate) fn new(title: &str, parts: Vec<Part>) -> RenderedPage {
-        let arrange = |parts: &[Markup]| html! { @for part in parts { (part) } };
+        let arrange = |parts: &[Html]| html! { @for part in parts { (part) } };
         RenderedPage { title: format!("{title} · Baton"), parts, arrange }
     }
 
-    pub(crate) fn markup(&self) -> Markup {
+    pub(crate) fn markup(&self) -> Html {
         let parts: Vec<_> = self.parts.iter().map(Part::markup).collect();
         (self.arrange)(&parts)
     }
 
     /// Replaces a part by what one visitor has chosen to see.
-    pub(crate) fn replace(&mut self, id: &str, markup: Markup) {
+    pub(crate) fn replace(&mut self, id: &str, markup: Html) {
         if let Some(part) = self.parts.iter_mut().find(|part| part.id == id) {
-            part.element = markup.0;
+            part.element = markup.into_string();
         }
     }
 
@@ -109,7 +109,7 @@ impl RenderedPage {
         for (at, part) in self.parts.iter().enumerate() {
             match old.and_then(|old| old.parts.get(at)) {
                 Some(old) => part.diff(old, &mut patch),
-                None => patch.replace.push(json!([part.id, part.markup().0])),
+                None => patch.replace.push(json!([part.id, part.markup().into_string()])),
             }
         }
         let is_same = patch.replace.is_empty() && patch.prepend.is_empty();
@@ -136,7 +136,7 @@ mod tests {
     #[test]
     fn only_changed_rows_are_sent() {
         let old = page(&[("a", "<li>1"), ("b", "<li>2")], false);
-        assert_eq!(old.markup().0, "<ol id=\"list\"><li>1<li>2</ol>");
+        assert_eq!(old.markup().into_string(), "<ol id=\"list\"><li>1<li>2</ol>");
         assert_eq!(old.diff(Some(&old)), None);
         let changed = page(&[("a", "<li>1"), ("b", "<li>3")], false);
         assert_eq!(patch(&changed, &old)["put"], json!([["b", "<li>3"]]));
@@ -152,6 +152,9 @@ mod tests {
     #[test]
     fn text_from_users_cannot_act_as_the_slot() {
         let part = Part::new("x", html! { p { "<slot></slot>" } (rows_slot()) });
-        assert_eq!(part.with_rows(vec![("r".into(), "R".into())]).markup().0.matches('R').count(), 1);
+        assert_eq!(
+            part.with_rows(vec![("r".into(), "R".into())]).markup().into_string().matches('R').count(),
+            1
+        );
     }
 }

@@ -9,7 +9,6 @@ use axum::routing::{MethodRouter, get};
 use axum::{Router, middleware};
 use baton_client::Error;
 use baton_report::fetch_report;
-use maud::Markup;
 use serde::Deserialize;
 use tokio::sync::Semaphore;
 
@@ -133,7 +132,7 @@ async fn step(
         return app.page(&page, PageOptions { step: Some(name), ..query.options() }).await;
     }
     match app.latest(&page, query.at).await.and_then(|latest| latest.data.render_step(&name, &app.forms)) {
-        Ok(step) => Html(replace_controls(step.0)).into_response(),
+        Ok(step) => Html(replace_controls(step.into_string())).into_response(),
         Err(error) => error_page(&error),
     }
 }
@@ -163,10 +162,10 @@ async fn forecast(
     Path(name): Path<String>,
     Query(fields): Query<Vec<(String, String)>>,
 ) -> Html<String> {
-    Html(render_forecast(&app, &name, &fields).await.unwrap_or_default().0)
+    Html(render_forecast(&app, &name, &fields).await.unwrap_or_default().into_string())
 }
 
-async fn render_forecast(app: &App, plan: &str, fields: &[(String, String)]) -> Option<Markup> {
+async fn render_forecast(app: &App, plan: &str, fields: &[(String, String)]) -> Option<maud::Html> {
     let forecaster = app.console.forecaster.as_ref()?;
     // A forecast occupies a processor for a second, so only one runs at a time.
     static PERMIT: Semaphore = Semaphore::const_new(1);
@@ -190,7 +189,7 @@ async fn report(State(app): AppState, Path(id): Path<String>) -> Response {
 async fn check_readiness(State(app): AppState, Query(query): Query<PageQuery>) -> Response {
     let plan = query.plan.as_deref();
     match app.console.client.get_readiness(plan, Default::default(), None, false).await {
-        Ok(list) => Html(pages::readiness::render_check(plan, &list).0).into_response(),
+        Ok(list) => Html(pages::readiness::render_check(plan, &list).into_string()).into_response(),
         Err(error) => error_page(&error),
     }
 }
@@ -207,7 +206,7 @@ fn show_results(results: Result<search::Results, Error>) -> Response {
     match results {
         Ok(results) => match results.single_hit_address() {
             Some(address) => Redirect::to(address).into_response(),
-            None => Html(results.render().0).into_response(),
+            None => Html(results.render().into_string()).into_response(),
         },
         Err(error) => error_page(&error),
     }

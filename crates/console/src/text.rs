@@ -1,10 +1,10 @@
 //! Text from plans, steps and people in markup.
 
 use baton_client::is_terminal_control;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Renders a message. Names and commands in backticks become code.
-pub(crate) fn prose(text: &str) -> Markup {
+pub(crate) fn prose(text: &str) -> Html {
     let last = text.matches('`').count();
     html! {
         @for (at, piece) in text.split('`').enumerate() {
@@ -38,6 +38,6 @@ pub(crate) fn strip_colours(output: &str) -> String {
 mod tests {
     #[test]
     fn only_pairs_of_backticks_become_code() {
-        assert_eq!(super::prose("run `a <b>`, not `c").0, "run <code>a &lt;b&gt;</code>, not `c");
+        assert_eq!(super::prose("run `a <b>`, not `c").into_string(), "run <code>a &lt;b&gt;</code>, not `c");
     }
 }

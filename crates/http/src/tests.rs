@@ -1,7 +1,5 @@
 //! What is answered without a cluster. `cli/tests/cluster/http.rs` has the rest.
 
-use std::convert::Infallible;
-
 use baton_client::{Client, Error, NoQuorum};
 use http::Request;
 use http_body::Frame;
@@ -120,7 +118,7 @@ async fn pages_of_other_sites_cannot_write() {
 
 #[tokio::test(start_paused = true)]
 async fn a_body_that_never_ends_is_given_up() {
-    let body = StreamBody::new(futures::stream::pending::<Result<Frame<&[u8]>, Infallible>>());
+    let body = StreamBody::new(futures::stream::pending::<Result<Frame<&[u8]>, !>>());
     assert_eq!(handle(Request::post("/api/v1/runs").body(body).unwrap(), follower()).await.status(), 408);
 }
 

@@ -176,6 +176,7 @@ fn unusable_error(error: impl fmt::Display) -> Error {
 }
 
 /// Prefers the cipher that processors are fastest with.
+#[expect(deprecated, reason = "post-quantum key exchange needs a second crypto library")]
 pub(crate) fn crypto_provider() -> Arc<rustls::crypto::CryptoProvider> {
     let mut provider = rustls::crypto::ring::default_provider();
     provider.cipher_suites.sort_by_key(|suite| suite.suite() != CipherSuite::TLS13_AES_128_GCM_SHA256);

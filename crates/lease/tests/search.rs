@@ -608,8 +608,8 @@ impl Model for Search {
             let is_holder = world.hosts[side].journal.as_ref().is_some_and(|own| {
                 own.holders().iter().any(|one| own.keepers[one].region == world.hosts[side].id.region)
             });
-            let all = Some(others.filter(|other| !world.is_same_side(side, other)))
-                .filter(|_| is_holder || world.hosts.len() == 2);
+            let all = (is_holder || world.hosts.len() == 2)
+                .then(|| others.filter(|other| !world.is_same_side(side, other)));
             for source in single.chain(all).map(Source::Peers).chain([Source::Leader]) {
                 events.push(Event::Renew(side, source));
                 disturbances.extend([LateRequest(side, source), LateAnswer(side, source)]);

@@ -6,7 +6,6 @@
 
 mod deadline;
 
-use std::convert::Infallible;
 use std::future::poll_fn;
 use std::io;
 use std::pin::pin;
@@ -65,7 +64,7 @@ fn serve_connection(handler: Handler, Connection { wire, caller }: Connection, p
         called.record_call(request.uri().path());
         let mut request = request.map(Body::new);
         request.extensions_mut().insert(caller.clone());
-        deadline::within(deadline::limit(request.headers()), handler(request)).map(Ok::<_, Infallible>)
+        deadline::within(deadline::limit(request.headers()), handler(request)).map(Ok::<_, !>)
     });
     let mut http = Builder::new(placement.clone());
     http.http1().timer(TokioTimer::new());

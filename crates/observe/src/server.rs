@@ -1,6 +1,5 @@
 //! Serves HTTP/1.1 on a separate port, so that monitoring needs no access to the cluster's port.
 
-use std::convert::Infallible;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -60,7 +59,7 @@ async fn accept(listener: TcpListener, observed: Arc<dyn Observed>) {
 async fn serve_connection(stream: TcpStream, observed: Arc<dyn Observed>) {
     let service = service_fn(move |request: Request<Incoming>| {
         let answer = answer(request.method(), request.uri().path(), request.uri().query(), &*observed);
-        async move { Ok::<_, Infallible>(answer) }
+        async move { Ok::<_, !>(answer) }
     });
     let mut connection = hyper::server::conn::http1::Builder::new();
     connection.timer(TokioTimer::new()).header_read_timeout(REQUEST_TIMEOUT);

@@ -122,7 +122,7 @@ pub(crate) fn parse(source: &str) -> Result<Node, (Position, Fault)> {
 /// The first syntax error, exceeded limit or wrong type.
 pub fn parse_yaml(source: &str) -> Result<serde_json::Value, String> {
     let source = saved::without_empty_documents(source);
-    serde_saphyr::from_str_with_options(&source, options()).map_err(|error| error.to_string())
+    serde_saphyr::from_str_with_options(&source, options()).map(json).map_err(|error| error.to_string())
 }
 
 fn options() -> serde_saphyr::Options {
@@ -145,7 +145,7 @@ fn options() -> serde_saphyr::Options {
         },
         merge_keys: serde_saphyr::options::MergeKeyPolicy::AsOrdinary,
         strict_booleans: true,
-        reject_unsupported_tags: true,
+        tag_policy: serde_saphyr::options::TagPolicy::RejectUnsupported,
         non_finite_float_policy: serde_saphyr::options::NonFiniteFloatPolicy::AsString,
         emit_comments: false,
         with_snippet: false,
@@ -155,7 +155,7 @@ fn options() -> serde_saphyr::Options {
 enum Raw {
     Null,
     Bool(bool),
-    Number(String),
+    Number(serde_json::Value),
     Text(String),
     List(Vec<Spanned<Raw>>),
     Map(Vec<(Spanned<String>, Spanned<Raw>)>),
@@ -173,7 +173,9 @@ fn node(raw: Spanned<Raw>, source: &str) -> Node {
                 source_text(raw.defined, source).filter(|text| text.eq_ignore_ascii_case(&value.to_string()));
             Value::Bool(value, text.unwrap_or_else(|| value.to_string()))
         }
-        Raw::Number(number) => Value::Number(source_text(raw.defined, source).unwrap_or(number)),
+        Raw::Number(number) => {
+            Value::Number(source_text(raw.defined, source).unwrap_or_else(|| number.to_string()))
+        }
         Raw::Text(text) => Value::Text(text),
         Raw::List(items) => Value::List(items.into_iter().map(|item| node(item, source)).collect()),
         Raw::Map(entries) => {
@@ -184,6 +186,17 @@ fn node(raw: Spanned<Raw>, source: &str) -> Node {
         }
     };
     Node { at: position(raw.referenced), value }
+}
+
+fn json(raw: Raw) -> serde_json::Value {
+    match raw {
+        Raw::Null => serde_json::Value::Null,
+        Raw::Bool(value) => value.into(),
+        Raw::Number(number) => number,
+        Raw::Text(text) => text.into(),
+        Raw::List(items) => items.into_iter().map(|item| json(item.value)).collect(),
+        Raw::Map(entries) => entries.into_iter().map(|(key, value)| (key.value, json(value.value))).collect(),
+    }
 }
 
 fn source_text(location: Location, source: &str) -> Option<String> {
@@ -216,15 +229,23 @@ impl<'de> Visitor<'de> for RawVisitor {
     }
 
     fn visit_i64<E>(self, value: i64) -> Result<Raw, E> {
-        Ok(Raw::Number(value.to_string()))
+        Ok(Raw::Number(value.into()))
     }
 
     fn visit_u64<E>(self, value: u64) -> Result<Raw, E> {
-        Ok(Raw::Number(value.to_string()))
+        Ok(Raw::Number(value.into()))
     }
 
     fn visit_f64<E>(self, value: f64) -> Result<Raw, E> {
-        Ok(Raw::Number(value.to_string()))
+        Ok(Raw::Number(value.into()))
+    }
+
+    fn visit_i128<E>(self, value: i128) -> Result<Raw, E> {
+        Ok(Raw::Number((value as f64).into()))
+    }
+
+    fn visit_u128<E>(self, value: u128) -> Result<Raw, E> {
+        Ok(Raw::Number((value as f64).into()))
     }
 
     fn visit_str<E>(self, text: &str) -> Result<Raw, E> {

@@ -12,7 +12,8 @@ mod terms;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{Hash, Hasher};
 
-use cel::{Context, ExecutionError, Program, Value};
+use cel::parser::Parser;
+use cel::{Context, ExecutionError, IdedExpr, Value};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 pub use describe::Description;
@@ -122,15 +123,13 @@ impl Expression {
     /// Parses a condition, and applies `read` to its syntax tree.
     pub(crate) fn parse_with<T: Send>(
         text: &str,
-        read: impl FnOnce(&cel::IdedExpr) -> T + Send,
+        read: impl FnOnce(&IdedExpr) -> T + Send,
     ) -> Result<T, String> {
-        with_large_stack(|| {
-            compile(text, ExpressionScope::Run).map(|(program, _)| read(program.expression()))
-        })?
+        with_large_stack(|| compile(text, ExpressionScope::Run).map(|(tree, _)| read(&tree)))?
     }
 
     /// The parameter that a part of a condition names, if that part is only a parameter.
-    pub(crate) fn param(part: &cel::IdedExpr) -> Option<String> {
+    pub(crate) fn param(part: &IdedExpr) -> Option<String> {
         match names::path(&part.expr, &[])?[..] {
             ["params", name] => Some(name.to_owned()),
             _ => None,
@@ -217,8 +216,8 @@ impl Expression {
     /// The condition in words. `facts` has only the values that are known in advance.
     pub fn describe(&self, facts: &Facts) -> Description {
         let describe = || {
-            let (program, _) = compile(&self.source, ExpressionScope::Answer).ok()?;
-            Some(describe::describe(program.expression(), facts))
+            let (tree, _) = compile(&self.source, ExpressionScope::Answer).ok()?;
+            Some(describe::describe(&tree, facts))
         };
         with_large_stack(describe).ok().flatten().unwrap_or(Description::Unavailable)
     }
@@ -231,13 +230,8 @@ impl Expression {
 
     /// As [`Self::explain`], with values for `loss_if_writing_ms`.
     pub fn explain_with(&self, facts: &Facts, losses: &LossesIfWriting) -> Vec<String> {
-        let explain = || {
-            Some(explain::explain(
-                compile(&self.source, ExpressionScope::Answer).ok()?.0.expression(),
-                facts,
-                losses,
-            ))
-        };
+        let explain =
+            || Some(explain::explain(&compile(&self.source, ExpressionScope::Answer).ok()?.0, facts, losses));
         let found = with_large_stack(explain).ok().flatten().filter(|found| !found.is_empty());
         let mut findings = Vec::new();
         for finding in found.unwrap_or_else(|| vec![None]) {
@@ -261,12 +255,11 @@ impl Expression {
             (None, Some(_)) => ExpressionScope::Item,
             (None, None) => ExpressionScope::Run,
         };
-        let (program, _) = compile(&self.source, scope)?;
+        let (tree, _) = compile(&self.source, scope)?;
         let mut context = Context::default();
         facts.bind(losses, &mut context)?;
-        memory::check(program.expression(), &context)
-            .map_err(|why| format!("`{}` has no answer: {why}", self.source))?;
-        match program.execute(&context) {
+        memory::check(&tree, &context).map_err(|why| format!("`{}` has no answer: {why}", self.source))?;
+        match Value::resolve(&tree, &context) {
             Ok(Value::Bool(answer)) => Ok(answer),
             Ok(other) => {
                 Err(format!("`{}` is {}, where true or false is needed", self.source, other.type_of()))
@@ -281,11 +274,12 @@ fn overlaps(paths: &[Path], wanted: &[&str]) -> bool {
     paths.iter().any(|path| path.iter().zip(wanted).all(|(part, wanted)| *wanted == "*" || part == wanted))
 }
 
-fn compile(text: &str, scope: ExpressionScope) -> Result<(Program, Names), String> {
+fn compile(text: &str, scope: ExpressionScope) -> Result<(IdedExpr, Names), String> {
     bounds::check(text)?;
-    let program = Program::compile(text).map_err(|errors| format_syntax_error(text, &errors))?;
-    let names = names::check(text, scope, program.expression())?;
-    Ok((program, names))
+    let parser = Parser::new().max_recursion_depth(bounds::MAX_RECURSION);
+    let tree = parser.parse(text).map_err(|errors| format_syntax_error(text, &errors))?;
+    let names = names::check(text, scope, &tree)?;
+    Ok((tree, names))
 }
 
 fn format_syntax_error(text: &str, errors: &cel::ParseErrors) -> String {

@@ -199,7 +199,6 @@ pub type Given = FieldValue;
 
 #[cfg(test)]
 mod tests {
-    use std::convert::Infallible;
 
     use super::*;
 
@@ -219,7 +218,7 @@ mod tests {
         ];
         for (url, value, expected) in table {
             let fields = vec![("url".to_owned(), FieldValue::Text(Template::parse(url).unwrap()))];
-            let asked = Native { kind: Kind::Http, fields }.render(|_| Ok::<_, Infallible>(value.to_owned()));
+            let asked = Native { kind: Kind::Http, fields }.render(|_| Ok::<_, !>(value.to_owned()));
             assert_eq!(serde_json::from_str::<Value>(&asked.unwrap()).unwrap()["url"], expected);
         }
     }
@@ -242,8 +241,7 @@ mod tests {
         ];
         let fields = fields.map(|(name, given)| (name.to_owned(), given)).to_vec();
         let native = Native { kind: Kind::Http, fields };
-        let filled =
-            native.render(|text| Ok::<_, Infallible>(text.to_string().replace("${params.host}", "h")));
+        let filled = native.render(|text| Ok::<_, !>(text.to_string().replace("${params.host}", "h")));
         let filled: Value = serde_json::from_str(&filled.unwrap()).unwrap();
         let expected = serde_json::json!({
             "url": "http://h/a", "expect": [201], "timeout": 5000, "json": {"on": true, "n": "x"},

@@ -199,7 +199,7 @@ fn the_schema_refuses_what_an_editor_can_see() {
 }
 
 fn value(path: &Path) -> serde_json::Value {
-    serde_saphyr::from_str(&fs::read_to_string(path).unwrap()).unwrap()
+    baton_plan::parse_yaml(&fs::read_to_string(path).unwrap()).unwrap()
 }
 
 fn survives<T: serde::Serialize + serde::de::DeserializeOwned + PartialEq + std::fmt::Debug>(what: &T) {

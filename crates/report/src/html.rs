@@ -3,7 +3,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use baton_plan::duration::describe;
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 
 use crate::facts::{event_lists, facts, footprints, questions};
 use crate::format::or_dash;
@@ -26,25 +26,25 @@ pre { white-space: pre-wrap; overflow-wrap: anywhere; border-left: 3px solid var
 ";
 
 /// A whole file with this content.
-pub(crate) fn document(title: &str, content: &Markup) -> String {
+pub(crate) fn document(title: &str, content: &Html) -> String {
     let page = html! {
         (DOCTYPE)
         html lang="en" {
             meta charset="utf-8";
             meta name="viewport" content="width=device-width";
             title { (title) }
-            style { (PreEscaped(STYLE)) }
+            style { (Html::from_already_escaped(STYLE.to_owned())) }
             (content)
         }
     };
     page.into_string() + "\n"
 }
 
-pub(crate) fn headings(names: &[&str]) -> Markup {
+pub(crate) fn headings(names: &[&str]) -> Html {
     html! { tr { @for name in names { th { (name) } } } }
 }
 
-pub(crate) fn fact_table(facts: &[(&str, String)]) -> Markup {
+pub(crate) fn fact_table(facts: &[(&str, String)]) -> Html {
     html! { table { @for (name, value) in facts { tr { th scope="row" { (name) } td { (value) } } } } }
 }
 
@@ -91,7 +91,7 @@ pub fn page(report: &Report, graph: &str) -> String {
     document(&title, &content)
 }
 
-fn step_table(report: &Report) -> Markup {
+fn step_table(report: &Report) -> Html {
     let whole_ms = report.steps.iter().map(|line| line.began_ms + line.took_ms).max().unwrap_or(1).max(1);
     html! {
         table {

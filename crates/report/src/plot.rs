@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use baton_client::view::{CanaryLane, StepKind, Successes};
 use baton_plan::duration::describe;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::format::printable;
 use crate::{Line, Report};
@@ -74,7 +74,7 @@ pub fn text(report: &Report) -> String {
 }
 
 /// The plot for the HTML report.
-pub(crate) fn markup(report: &Report) -> Markup {
+pub(crate) fn markup(report: &Report) -> Html {
     let Some((rows, whole_ms)) = rows(report) else { return html! {} };
     let percent = |ms: u64| format!("{}.{:02}%", ms * 100 / whole_ms, ms * 10_000 / whole_ms % 100);
     html! {

@@ -37,7 +37,7 @@ impl Proxy {
             return Ok(None);
         }
         let intercept =
-            |exceptions: &str| Matcher::builder().all(address).no(exceptions).build().intercept(target);
+            |exceptions: &str| Matcher::builder().all(address).no(exceptions).build_lossy().intercept(target);
         // The library ignores an invalid address, and takes a second `@` for a part of the host. No message may show a password.
         if address.matches('@').count() > 1
             || intercept("").is_none_or(|via| via.uri().scheme_str() != Some("http"))

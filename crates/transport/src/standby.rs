@@ -1,7 +1,6 @@
 //! Keeps an agent's connections to followers open. After the leader's death thousands of agents ask at once, and a new
 //! TLS connection costs both sides far more than a request.
 
-use std::convert::Infallible;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -24,7 +23,7 @@ const CHECK_INTERVAL_MS: Range<u64> = 30_000..90_000;
 
 impl Connections {
     /// Keeps a connection to each of these coordinators open, until it is dropped.
-    pub async fn keep_open(&self, servers: &[String]) -> Infallible {
+    pub async fn keep_open(&self, servers: &[String]) -> ! {
         let mut pause_ms = fastrand::u64(..MAX_FIRST_CHECK_DELAY_MS);
         loop {
             sleep(Duration::from_millis(pause_ms)).await;

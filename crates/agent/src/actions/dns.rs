@@ -245,8 +245,10 @@ impl Dns {
             Kind::A => RData::A(A(value.parse().map_err(|_| cannot("it is not an IPv4 address"))?)),
             Kind::Aaaa => RData::AAAA(AAAA(value.parse().map_err(|_| cannot("it is not an IPv6 address"))?)),
             Kind::Cname => RData::CNAME(CNAME(parse_name(value)?)),
-            Kind::Txt if value.len() > 255 => return Err(cannot("it is longer than 255 bytes")),
-            Kind::Txt => RData::TXT(TXT::new(vec![value.to_owned()])),
+            Kind::Txt => RData::TXT(
+                TXT::try_new([value.as_bytes()].into_iter())
+                    .map_err(|_| cannot("it is longer than 255 bytes"))?,
+            ),
         })
     }
 

@@ -1,7 +1,6 @@
 //! Finds the leader: asks every coordinator at once, and the leader answers with `Welcome`.
 
 use std::collections::BTreeSet;
-use std::convert::Infallible;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -148,7 +147,7 @@ impl LeaderSearch {
     }
 
     /// Keeps connections to the other members open while one leads, so that each of them can be asked at once.
-    pub(super) async fn keep_connections_open(&self) -> Infallible {
+    pub(super) async fn keep_connections_open(&self) -> ! {
         let others = self.learned.iter().filter(|server| **server != self.leader);
         self.connections.keep_open(&others.cloned().collect::<Vec<_>>()).await
     }

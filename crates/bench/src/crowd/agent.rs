@@ -1,6 +1,5 @@
 //! One simulated agent: it finds the leader, renews its lease, and finds the next leader.
 
-use std::convert::Infallible;
 use std::future::pending;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -69,7 +68,7 @@ impl Route {
     }
 
     /// Keeps connections to all these coordinators open.
-    async fn keep_connections_open(routes: &[Route]) -> Infallible {
+    async fn keep_connections_open(routes: &[Route]) -> ! {
         let own = routes.iter().filter_map(|route| match route {
             Route::Own(connections, server) => Some((connections, server.clone())),
             Route::Shared(..) => None,
@@ -127,7 +126,7 @@ pub(crate) async fn run_agent(
         tokio::select! {
             // Look for the next leader, whatever ended the stream.
             _ = renew_lease(link, &live, &mut answer) => {}
-            never = Route::keep_connections_open(&others) => match never {},
+            never = Route::keep_connections_open(&others) => never,
         }
     }
 }

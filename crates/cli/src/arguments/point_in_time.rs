@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jiff::civil::{Date, Time};
 use jiff::fmt::temporal::DateTimeParser;
-use jiff::{Timestamp, ToSpan as _, Zoned};
+use jiff::{Timestamp, ToSpan as _, ZonedDateTime};
 
 use crate::arguments::connection::duration;
 
@@ -21,7 +21,7 @@ enum Side {
 
 /// Parses a future time. A time of day without a date is the next one after `now`. The default zone is that of `now`.
 /// `+30m` is relative to `now`.
-pub(crate) fn read(text: &str, now: &Zoned) -> Result<Zoned, String> {
+pub(crate) fn read(text: &str, now: &ZonedDateTime) -> Result<ZonedDateTime, String> {
     let ahead = text.trim().strip_prefix('+').map(duration);
     if let Some(ahead) = ahead {
         return now.checked_add(ahead?).map_err(|error| error.to_string());
@@ -35,15 +35,15 @@ pub(crate) fn read(text: &str, now: &Zoned) -> Result<Zoned, String> {
 
 /// Parses a past time, and returns how long ago it was: `168h`, `2026-12-20`, or `02:00` for the most recent one.
 pub(crate) fn parse_time_ago(text: &str) -> Result<Duration, String> {
-    since(text, &Zoned::now())
+    since(text, &ZonedDateTime::now())
 }
 
 /// Parses a time from a file. Without a zone, it is in that of `now`.
-pub(crate) fn parse_past(text: &str, now: &Zoned) -> Result<Zoned, String> {
+pub(crate) fn parse_past(text: &str, now: &ZonedDateTime) -> Result<ZonedDateTime, String> {
     parse_point(text, now, Side::Before)
 }
 
-fn since(text: &str, now: &Zoned) -> Result<Duration, String> {
+fn since(text: &str, now: &ZonedDateTime) -> Result<Duration, String> {
     let as_duration = match duration(text.trim()) {
         Ok(duration) => return Ok(duration),
         Err(wrong) => wrong,
@@ -56,19 +56,23 @@ fn since(text: &str, now: &Zoned) -> Result<Duration, String> {
     Duration::try_from(ago).map_err(|_| format!("{time} is in the future"))
 }
 
-fn parse_point(text: &str, now: &Zoned, side: Side) -> Result<Zoned, String> {
+fn parse_point(text: &str, now: &ZonedDateTime, side: Side) -> Result<ZonedDateTime, String> {
     let text = text.trim();
-    if let Ok(zoned) = text.parse::<Zoned>() {
+    if let Ok(zoned) = text.parse::<ZonedDateTime>() {
         return Ok(zoned);
     }
     if let Ok(timestamp) = text.parse::<Timestamp>() {
-        return Ok(timestamp.to_zoned(now.time_zone().clone()));
+        return Ok(timestamp.to_zoned_datetime(now.time_zone().clone()));
     }
     parse_date_time_zone(text, now, side).ok_or_else(|| format!("`{text}` is not a time; {FORMAT_HINT}"))?
 }
 
 /// Parses `[DATE] [TIME] [ZONE]`. Returns `None` if the text has another form.
-fn parse_date_time_zone(text: &str, now: &Zoned, side: Side) -> Option<Result<Zoned, String>> {
+fn parse_date_time_zone(
+    text: &str,
+    now: &ZonedDateTime,
+    side: Side,
+) -> Option<Result<ZonedDateTime, String>> {
     // `2 am` is one time.
     let lower = text.to_ascii_lowercase();
     let joined = ["am", "pm"]
@@ -96,7 +100,7 @@ fn parse_date_time_zone(text: &str, now: &Zoned, side: Side) -> Option<Result<Zo
     };
     let there = now.with_time_zone(zone.clone());
     let at = |date: Date, time: Time| {
-        date.to_datetime(time).to_zoned(zone.clone()).map_err(|error| error.to_string())
+        date.to_datetime(time).to_zoned_datetime(zone.clone()).map_err(|error| error.to_string())
     };
     if let [day] = words[..]
         && let Some(day) = date(day)
@@ -146,7 +150,7 @@ fn parse_time_of_day(word: &str) -> Option<Time> {
 mod tests {
     use super::*;
 
-    fn now() -> Zoned {
+    fn now() -> ZonedDateTime {
         "2026-12-21T13:00[UTC]".parse().unwrap()
     }
 

@@ -54,7 +54,7 @@ pub(crate) async fn run(arguments: ConsoleArgs) -> Result<Exit, Failure> {
     };
     tokio::select! {
         served = serve(listener, console) => served.map_err(io("the console has stopped"))?,
-        never = follower.follow_members() => match never {},
+        never = follower.follow_members() => never,
         () = shutdown_signal() => {}
     }
     Ok(Exit::Done)

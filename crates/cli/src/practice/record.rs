@@ -1,7 +1,7 @@
 //! The head of the report of a practice or a tabletop exercise. `baton report practice` reads it again.
 
 use baton_report::markdown::escape_markdown;
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use jiff::civil::Date;
 
 use crate::arguments::point_in_time::date;
@@ -38,7 +38,7 @@ impl Record {
         Record {
             exercise: exercise.into(),
             plan: plan.into(),
-            date: Zoned::now().date(),
+            date: ZonedDateTime::now().date(),
             people,
             result: result.into(),
         }

@@ -9,7 +9,7 @@ use baton_plan::automation::Trigger;
 use baton_plan::params::is_region;
 use baton_plan::{Automation, builtin, check_automation};
 use indicatif::ProgressBar;
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use serde_json::{Value, json};
 
 use super::score::{Occurrence, Past};
@@ -22,7 +22,7 @@ const SILENCE_DELAY_MS: i64 = 10_000;
 const MAX_LISTED: usize = 10_000;
 
 /// Parses lines of `TIME,REGION`, or a table with headings. Further columns are ignored.
-pub(crate) fn parse(text: &str, now: &Zoned) -> Result<Vec<Occurrence>, String> {
+pub(crate) fn parse(text: &str, now: &ZonedDateTime) -> Result<Vec<Occurrence>, String> {
     let rows = rows(text).map_err(|error| error.to_string())?;
     if rows.len() > MAX_LISTED {
         return Err(format!("it has more than {MAX_LISTED} lines"));
@@ -69,7 +69,7 @@ fn find_columns(headings: &csv::StringRecord) -> Result<(usize, Option<usize>), 
     Ok((time.unwrap_or(usize::from(region == Some(0))), region))
 }
 
-fn parse_time(text: &str, now: &Zoned) -> Option<Timestamp> {
+fn parse_time(text: &str, now: &ZonedDateTime) -> Option<Timestamp> {
     if let (10, Ok(seconds)) = (text.len(), text.parse()) {
         return Timestamp::from_second(seconds).ok();
     }

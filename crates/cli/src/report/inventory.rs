@@ -14,7 +14,7 @@ const PEOPLE: Titles = &["person", "people", "name", "names", "full name", "oper
 /// How many rows with several cells can be titles or headings.
 const MAX_HEADING_ROWS: usize = 3;
 /// The possible separators of columns.
-const SEPARATORS: [u8; 3] = [b',', b';', b'\t'];
+const SEPARATORS: [u8; 3] = *b",;\t";
 /// The first bytes of a spreadsheet file, which is a ZIP archive.
 const SPREADSHEET_MAGIC: &str = "PK\u{3}\u{4}";
 

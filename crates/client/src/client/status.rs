@@ -1,6 +1,5 @@
 //! The status of the cluster, which is available even without a leader.
 
-use std::convert::Infallible;
 use std::sync::PoisonError;
 use std::time::Duration;
 
@@ -34,7 +33,7 @@ const NO_SUCH_NAME: &str = "failed to lookup address information";
 pub(super) struct StatusError {
     text: String,
     /// The final answer to the caller, if asking again changes nothing.
-    error: Option<Error>,
+    error: Option<Box<Error>>,
 }
 
 fn is_from_leader(status: &api::ClusterStatus) -> bool {
@@ -49,7 +48,7 @@ fn member_addresses(status: &ClusterStatus) -> Option<Vec<String>> {
 impl Client {
     /// Lets this client and its clones ask the cluster's present members too, so that a program that runs for a long
     /// time outlasts the coordinators with which it began. Never returns.
-    pub async fn follow_members(&self) -> Infallible {
+    pub async fn follow_members(&self) -> ! {
         loop {
             if let Some(members) = self.cluster_status().await.ok().as_ref().and_then(member_addresses) {
                 *self.members.lock().unwrap_or_else(PoisonError::into_inner) = members;
@@ -83,7 +82,7 @@ impl Client {
                     return Ok(status);
                 }
                 // Asking again changes nothing.
-                Ok(Err(StatusError { error: Some(error), .. })) => return Err(error),
+                Ok(Err(StatusError { error: Some(error), .. })) => return Err(*error),
                 Ok(Err(StatusError { text, error: None })) => failure.last = Some(text),
                 Err(_) => {
                     failure.waited = self.deadline;
@@ -137,10 +136,10 @@ impl Client {
             }
         }
         if unknown_names == servers.len() {
-            last.error = Some(Error::NotFound(format!(
+            last.error = Some(Box::new(Error::NotFound(format!(
                 "{}: check --servers or BATON_SERVERS, and the name server of this machine; the cluster itself may be working",
                 last.text
-            )));
+            ))));
         }
         best.ok_or(last)
     }
@@ -159,7 +158,7 @@ impl Client {
                     "{text}: your certificates belong to another cluster, or its root certificate was replaced; set BATON_CERTS to the \
                      right folder"
                 ));
-                Err(StatusError { text, error: Some(error) })
+                Err(StatusError { text, error: Some(Box::new(error)) })
             }
             CallResult::NotSent(text) => Err(StatusError { text, error: None }),
             CallResult::Failed(status) => {
@@ -169,7 +168,10 @@ impl Client {
                     NextCall::AsksForCertificate => Some(missing_certificate_error(address)),
                     NextCall::AskLeader(_) | NextCall::Again(_) => None,
                 };
-                Err(StatusError { text: format!("{address}: {}", status.message()), error })
+                Err(StatusError {
+                    text: format!("{address}: {}", status.message()),
+                    error: error.map(Box::new),
+                })
             }
             CallResult::Silent { .. } => {
                 self.connections.forget(address);

@@ -2,7 +2,7 @@
 
 use baton_client::view::{Automation, AutomationList};
 use baton_client::{Client, Error};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::firings::Firings;
 use super::form::{Form, FormOptions, Offer};
@@ -71,7 +71,7 @@ impl Data {
     }
 }
 
-fn render_list(kind: &str, automations: &[Automation], forms: &FormOptions) -> Markup {
+fn render_list(kind: &str, automations: &[Automation], forms: &FormOptions) -> Html {
     let form = |automation: &Automation| {
         let offer = match automation.disabled {
             Some(_) => Offer::new("enable", "Enable", "It acts again the next time its condition is met."),

@@ -2,7 +2,7 @@
 
 use baton_client::view::{DataCopy, Dataset};
 use baton_plan::duration::describe;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::layout::{Card, render_risk};
 use super::page_clock::date_time;
@@ -43,7 +43,7 @@ pub(super) fn render(datasets: &[Dataset]) -> Part {
     })
 }
 
-fn row(dataset: &Dataset, copy: &DataCopy) -> [Markup; 7] {
+fn row(dataset: &Dataset, copy: &DataCopy) -> [Html; 7] {
     let optional_lag = |ms: Option<u64>| ms.map_or("–".to_owned(), describe);
     [
         html! {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use baton_client::view::{AutomationList, Firing, FiringResult, RunStatus, RunView};
 use baton_client::{Client, DecisionKind, Error};
 use baton_plan::duration::describe;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::layout::Card;
 use super::page_clock::date_time;
@@ -137,7 +137,7 @@ impl Row {
         (run_badge(run), run.reason.clone().unwrap_or_default())
     }
 
-    fn render(&self, rights: &Rights) -> [Markup; 4] {
+    fn render(&self, rights: &Rights) -> [Html; 4] {
         let (badge, why) = self.result();
         let result = html! {
             (badge)
@@ -200,7 +200,10 @@ mod tests {
             row(30, run(vec![approval("ok", None)])),
             row(31, ended("canceled")),
         ];
-        let page = Firings { rows, omitted_ms: Vec::new() }.render(START_MS, &Rights::default()).markup().0;
+        let page = Firings { rows, omitted_ms: Vec::new() }
+            .render(START_MS, &Rights::default())
+            .markup()
+            .into_string();
         for text in ["succeeded: 2", "drill failed: 1", "needs a decision: 1", "Earlier: 1"] {
             assert!(page.contains(text), "{text}: {page}");
         }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use baton_client::view::{Danger, OutlinedParam, RunView, StepView};
 use baton_client::{DecisionKind, Error};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::decision;
 use crate::rights::Rights;
@@ -54,7 +54,7 @@ impl From<Error> for Notice {
 
 impl Notice {
     /// `autofocus` scrolls to the notice, even without JavaScript.
-    fn render(&self, more: Markup) -> Markup {
+    fn render(&self, more: Html) -> Html {
         html! {
             @match self {
                 Notice::Refusal(why) => p class="alert" id="notice" role="alert" tabindex="-1" autofocus { b { "The request failed: " } (prose(why)) (more) },
@@ -93,7 +93,7 @@ impl FormOptions {
     }
 
     /// The notice, unless it is in `content` already. Its form can be gone because somebody else answered first.
-    pub(crate) fn unplaced_notice(&self, content: &str) -> Markup {
+    pub(crate) fn unplaced_notice(&self, content: &str) -> Html {
         let Some(draft) = self.draft.as_ref().filter(|_| !content.contains("id=\"notice\"")) else {
             return html! {};
         };
@@ -108,7 +108,7 @@ pub(super) struct Offer {
     pub(super) value: String,
     pub(super) label: String,
     /// What happens if it is submitted.
-    pub(super) effect: Markup,
+    pub(super) effect: Html,
     pub(super) is_preselected: bool,
 }
 
@@ -160,11 +160,11 @@ impl Form<'_> {
     }
 
     /// Renders the form collapsed. A click on `summary` expands it.
-    pub(super) fn render_collapsed(&self, context: &FormOptions, summary: Markup) -> Markup {
+    pub(super) fn render_collapsed(&self, context: &FormOptions, summary: Html) -> Html {
         html! { details id={ (self.id) "-details" } open[self.has_draft(context)] { summary { (summary) } (self.render(context)) } }
     }
 
-    pub(super) fn render(&self, context: &FormOptions) -> Markup {
+    pub(super) fn render(&self, context: &FormOptions) -> Html {
         let draft = self.draft(context);
         let input = |name: &str| draft.and_then(|draft| draft.fields.get(name));
         let is_selected =
@@ -215,7 +215,7 @@ impl Form<'_> {
     }
 }
 
-fn render_param(param: &OutlinedParam, input: Option<&String>) -> Markup {
+fn render_param(param: &OutlinedParam, input: Option<&String>) -> Html {
     let suggestions = format!("choices-{}", param.name);
     // Only the cluster can work out a default that refers to other values.
     let formula = param.default.as_ref().filter(|default| default.contains("${"));

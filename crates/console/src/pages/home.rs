@@ -11,7 +11,7 @@ use baton_client::{Client, Error, Search};
 use baton_plan::duration::describe;
 use baton_report::services::{headline, worst};
 use futures::future::try_join_all;
-use maud::{Markup, html};
+use maud::{Html, html};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -205,7 +205,7 @@ impl Data {
             render_ended(&runs.ended),
             render_risks(health, &outlook),
         ];
-        let arrange = |parts: &[Markup]| {
+        let arrange = |parts: &[Html]| {
             let [stale, lead, moves, troubles, questions, services, active, if_lost, regions, ended, risks] =
                 parts
             else {
@@ -217,7 +217,7 @@ impl Data {
     }
 }
 
-fn render_leader(status: &ClusterStatus) -> Markup {
+fn render_leader(status: &ClusterStatus) -> Html {
     let (reachable, all) =
         (status.members.iter().filter(|member| member.reachable).count(), status.members.len());
     html! {
@@ -230,7 +230,7 @@ fn render_leader(status: &ClusterStatus) -> Markup {
 }
 
 /// A question with links to its form on the page of the run.
-fn render_question(question: &Question<'_>, clock: PageClock, forms: &FormOptions) -> Markup {
+fn render_question(question: &Question<'_>, clock: PageClock, forms: &FormOptions) -> Html {
     let run = question.run;
     let offers = forms.allowed(
         question.step.map_or_else(|| paused_offers(run), question::step_offers),
@@ -258,7 +258,7 @@ fn render_question(question: &Question<'_>, clock: PageClock, forms: &FormOption
 }
 
 /// A run that needs a person, although none of its steps is known to ask.
-fn render_blocked(run: &RunSummary) -> Markup {
+fn render_blocked(run: &RunSummary) -> Html {
     html! {
         article class="question brief" {
             div { h2 { (glyph("asks")) span { (run.run) " needs a decision" } } p { (prose(run.reason.as_deref().unwrap_or_default())) } }
@@ -350,7 +350,7 @@ fn render_risks(health: &Health, outlook: &Outlook) -> Part {
 }
 
 /// The first problem of each plan whose last check did not pass.
-fn readiness_risks(list: &ReadinessList) -> impl Iterator<Item = Markup> {
+fn readiness_risks(list: &ReadinessList) -> impl Iterator<Item = Html> {
     let checked = list.plans.iter().filter(|plan| plan.checked_at.is_some());
     let risks = checked.filter_map(|plan| {
         let problem = plan.problems.first()?;
@@ -362,12 +362,12 @@ fn readiness_risks(list: &ReadinessList) -> impl Iterator<Item = Markup> {
     risks.take(MAX_PLAN_RISKS)
 }
 
-fn lock_risk(run: &str) -> Markup {
+fn lock_risk(run: &str) -> Html {
     let remedy = html! { "Plans that need them cannot start or be checked until it ends." };
     render_risk("you", html! { (run_link(run, false)) " holds locks" }, remedy)
 }
 
-fn backup_risk(list: &PlanList) -> Option<Markup> {
+fn backup_risk(list: &PlanList) -> Option<Html> {
     let problem = match list.last_backup_at {
         None => html! { "The cluster has never been backed up" },
         Some(at) if system_time_ms() - at.as_ms() > MAX_BACKUP_AGE_MS => {
@@ -379,7 +379,7 @@ fn backup_risk(list: &PlanList) -> Option<Markup> {
 }
 
 /// The plans with an objective that may fail in the next outage.
-fn plan_risks(list: &PlanList) -> impl Iterator<Item = Markup> {
+fn plan_risks(list: &PlanList) -> impl Iterator<Item = Html> {
     let mut plans: Vec<_> =
         list.plans.iter().filter(|plan| plan.objective_ms.is_some() && !is_generated(&plan.plan)).collect();
     plans.sort_by_key(|plan| TrackRecord::of(plan));

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use baton_client::view::Time;
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 
 use super::page_clock::time;
 use super::svg::sprite;
@@ -59,7 +59,7 @@ pub(crate) struct Head<'a> {
     pub(crate) search: &'a str,
 }
 
-pub(crate) fn render(head: &Head<'_>, body: &Markup) -> Markup {
+pub(crate) fn render(head: &Head<'_>, body: &Html) -> Html {
     let live = head.live.as_ref();
     let practice = IS_PRACTICE.load(Ordering::Relaxed).then_some("Practice · ");
     let visitor = VISITOR.try_with(Visitor::clone).unwrap_or_default();
@@ -110,17 +110,17 @@ pub(crate) fn render(head: &Head<'_>, body: &Markup) -> Markup {
             }
         }
     };
-    PreEscaped(replace_controls(page.0))
+    Html::from_already_escaped(replace_controls(page.into_string()))
 }
 
 /// A page that only says why the requested one cannot be shown.
-pub(crate) fn render_error(why: &str, notice: &Markup) -> Markup {
+pub(crate) fn render_error(why: &str, notice: &Html) -> Html {
     let text = prose(&format::sentence(why));
     let body = html! { (notice) section class="lead" { h1 { "This page cannot be shown" } p { (text) } } };
     render(&Head { title: "Error · Baton", ..Head::default() }, &body)
 }
 
-fn shortcuts() -> Markup {
+fn shortcuts() -> Html {
     let keys = [
         ("/", "Search"),
         ("!", "Next question"),
@@ -150,7 +150,7 @@ pub(super) struct Card {
     title: &'static str,
     is_first: bool,
     /// Shown next to the title.
-    note: Markup,
+    note: Html,
 }
 
 impl Card {
@@ -162,11 +162,11 @@ impl Card {
         Card { is_first: true, ..self }
     }
 
-    pub(super) fn note(self, note: Markup) -> Card {
+    pub(super) fn note(self, note: Html) -> Card {
         Card { note, ..self }
     }
 
-    pub(super) fn render(self, content: Markup) -> Part {
+    pub(super) fn render(self, content: Html) -> Part {
         let title_id = format!("{}-title", self.id);
         let card = html! {
             section class="card" id=(self.id) aria-labelledby=(title_id) {
@@ -182,12 +182,12 @@ impl Card {
 }
 
 /// The heading of a page about services, with the glyph and the colour of the worst health.
-pub(super) fn render_headline(text: &str, worst: Option<Badge>) -> Markup {
+pub(super) fn render_headline(text: &str, worst: Option<Badge>) -> Html {
     html! { h1 class={ "headline " (worst.as_ref().map_or("", |badge| badge.class)) } { @if let Some(badge) = worst { (glyph(badge.glyph)) } span { (text) } } }
 }
 
 /// An item of a list with the class `risks`.
-pub(super) fn render_risk(class: &str, problem: Markup, remedy: Markup) -> Markup {
+pub(super) fn render_risk(class: &str, problem: Html, remedy: Html) -> Html {
     html! { li class=(class) { (glyph("risk")) div { b { (problem) } p { (remedy) } } } }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use baton_client::view::{Move, MoveList, MoveQuestion, MoveStatus, RegionList, RegionStatus};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::form::{Form, FormOptions, Offer};
 use super::page_clock::time;
@@ -82,7 +82,7 @@ impl Card<'_> {
         self.list.shared_questions().len() + usize::from(!self.planned().is_empty())
     }
 
-    fn render(&self, regions: &RegionList, forms: &FormOptions) -> Markup {
+    fn render(&self, regions: &RegionList, forms: &FormOptions) -> Html {
         let (moves, id) = (&self.list.moves, format!("moves-{}", self.region.unwrap_or_default()));
         let done = moves.iter().filter(|one| one.is_done()).count();
         let state = regions.regions.iter().find(|one| Some(&*one.region) == self.region);
@@ -120,7 +120,7 @@ impl Card<'_> {
         }
     }
 
-    fn render_move_form(&self, region: &str, forms: &FormOptions) -> Markup {
+    fn render_move_form(&self, region: &str, forms: &FormOptions) -> Html {
         let planned = self.planned().len();
         let moves = self.list.moves.iter().filter(|one| one.status() == MoveStatus::Planned);
         let losses = Vec::from_iter(moves.flat_map(|one| &one.loss).map(|loss| loss.ms));
@@ -150,7 +150,7 @@ fn describe_worst_loss(losses: &[Option<u64>]) -> String {
 }
 
 /// A wrong answer here allows two writers, so the form is folded, and nothing is selected.
-fn render_lost_form(region: &str, forms: &FormOptions) -> Markup {
+fn render_lost_form(region: &str, forms: &FormOptions) -> Html {
     let effect = format!(
         "Nothing in {region} can act any more, so no move asks for a fence. If that is wrong, two sides can write."
     );
@@ -159,7 +159,7 @@ fn render_lost_form(region: &str, forms: &FormOptions) -> Markup {
     html! { @if forms.rights.has_role("operator", ALL_PLANS) { (form.render_collapsed(forms, html! { "If you know that all machines in " (region) " are off…" })) } }
 }
 
-fn render_question(group: &[(&Move, &MoveQuestion)], forms: &FormOptions) -> Markup {
+fn render_question(group: &[(&Move, &MoveQuestion)], forms: &FormOptions) -> Html {
     let (first, asked) = group[0];
     let ids = Vec::from_iter(group.iter().map(question_id)).join(" ");
     let effect = format!("For {}.", format::count(group.len(), "service"));
@@ -180,11 +180,11 @@ fn render_question(group: &[(&Move, &MoveQuestion)], forms: &FormOptions) -> Mar
     }
 }
 
-fn render_service(one: &Move) -> Markup {
+fn render_service(one: &Move) -> Html {
     html! { @match &one.run { Some(run) => a href=(address::run(run)) { (one.service) }, None => (service_link(&one.service)) } }
 }
 
-fn render_table<'a>(moves: impl Iterator<Item = &'a Move>) -> Markup {
+fn render_table<'a>(moves: impl Iterator<Item = &'a Move>) -> Html {
     let row = |one: &Move| {
         let losses = Vec::from_iter(one.loss.iter().map(|loss| format::data_loss(loss.ms)));
         [

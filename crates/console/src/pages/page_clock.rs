@@ -2,7 +2,7 @@
 
 use baton_client::view::Time;
 use baton_plan::duration::describe;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::forecast::RunForecast;
 
@@ -12,19 +12,19 @@ pub(crate) struct PageClock(pub(crate) Option<i64>);
 
 impl PageClock {
     /// A clock that counts up.
-    pub(crate) fn since(self, from: Time) -> Markup {
+    pub(crate) fn since(self, from: Time) -> Html {
         let passed = self.0.map(|now_ms| u64::try_from(now_ms - from.as_ms()).unwrap_or(0));
         html! { span data-from=(from.as_ms()) { @if let Some(ms) = passed { (describe_ticks(ms)) } } }
     }
 
     /// A clock that counts down.
-    pub(crate) fn until(self, then_ms: i64) -> Markup {
+    pub(crate) fn until(self, then_ms: i64) -> Html {
         let left = self.0.map(|now_ms| u64::try_from(then_ms - now_ms).unwrap_or(0));
         html! { span data-until=(then_ms) { @if let Some(ms) = left { (describe_ticks(ms)) } } }
     }
 
     /// The time that a run has left. It stands still while the run waits for a person.
-    pub(crate) fn time_left(self, forecast: &RunForecast) -> Markup {
+    pub(crate) fn time_left(self, forecast: &RunForecast) -> Html {
         html! {
             @match forecast.left_ms.zip(forecast.end_ms()) {
                 Some((left_ms, _)) if forecast.is_waiting => { "≈\u{a0}" (describe(left_ms.next_multiple_of(1000))) }
@@ -47,13 +47,13 @@ pub(crate) fn system_time_ms() -> i64 {
 }
 
 /// A time of day in UTC. `console.js` converts it to the time zone of the browser.
-pub(crate) fn time(at: Option<Time>) -> Markup {
+pub(crate) fn time(at: Option<Time>) -> Html {
     let Some(full) = at.map(|at| at.to_string()) else { return html! { "–" } };
     html! { time datetime=(full) title=(full) { (full.get(11..19).unwrap_or(&full)) } }
 }
 
 /// A date and a time of day in UTC.
-pub(crate) fn date_time(at: Option<Time>) -> Markup {
+pub(crate) fn date_time(at: Option<Time>) -> Html {
     let Some(full) = at.map(|at| at.to_string()) else { return html! { "–" } };
     html! { time datetime=(full) title=(full) data-day="" { (full.get(..16).unwrap_or(&full).replace('T', " ")) } }
 }

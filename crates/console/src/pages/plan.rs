@@ -10,7 +10,7 @@ use baton_client::{Client, Error, Filter};
 use baton_plan::duration::describe;
 use baton_plan::plan::Action;
 use futures::future::join_all;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::defaults::resolve_default;
 use super::form::{Draft, Fields, Form, FormOptions, Notice, Offer};
@@ -170,7 +170,7 @@ impl Data {
         RenderedPage::new(&self.plan.plan, parts)
     }
 
-    fn render_head(&self) -> Markup {
+    fn render_head(&self) -> Html {
         let plan = &self.plan;
         html! {
             section class="lead" id="head" {
@@ -185,7 +185,7 @@ impl Data {
         }
     }
 
-    fn render_start(&self, forms: &FormOptions) -> Markup {
+    fn render_start(&self, forms: &FormOptions) -> Html {
         if !forms.rights.has_role("operator", Some(&self.plan.plan)) {
             return html! { p class="card" id="start" { "To start this plan, you need the role " code { "operator" } " for it." } };
         }
@@ -235,7 +235,7 @@ impl Data {
         })
     }
 
-    fn render_source(&self) -> Markup {
+    fn render_source(&self) -> Html {
         let (source, shown) = (&self.file.source, first_lines(&self.file.source, MAX_SOURCE_BYTES));
         html! {
             details class="card" id="source" {
@@ -308,7 +308,7 @@ mod tests {
     }
 
     fn page(steps: usize, needs: fn(usize) -> Vec<usize>) -> String {
-        data(steps, needs).render(&FormOptions::default()).markup().0
+        data(steps, needs).render(&FormOptions::default()).markup().into_string()
     }
 
     fn boxes(page: &str) -> usize {
@@ -352,7 +352,7 @@ mod tests {
             ..Default::default()
         });
         let unready = Data { readiness, ..data(1, |_| Vec::new()) };
-        let shown = unready.render(&FormOptions::default()).markup().0;
+        let shown = unready.render(&FormOptions::default()).markup().into_string();
         for text in [
             ">east<",
             ">no</span>",

@@ -1,7 +1,7 @@
 //! The forecast on the page of a plan, with the visitor's assumptions about its steps.
 
 use baton_plan::duration::describe;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::layout::Card;
 use crate::address;
@@ -19,7 +19,7 @@ const ASSUMPTIONS: [(&str, &str); 5] = [
 ];
 
 /// A button in place of the forecast. `console.js` fetches the forecast without a click.
-pub(super) fn placeholder(plan: &str) -> Markup {
+pub(super) fn placeholder(plan: &str) -> Html {
     html! {
         section class="card" id="forecast" {
             form action=(address::plan(plan)) { button class="button" name="step." value="1x" { "Show the forecast" } }
@@ -28,7 +28,7 @@ pub(super) fn placeholder(plan: &str) -> Markup {
 }
 
 /// `fields` are those of the address. Assumptions look like `step.restore=2x`.
-pub(crate) async fn render(plan: &str, forecaster: &Forecaster, fields: &[(String, String)]) -> Markup {
+pub(crate) async fn render(plan: &str, forecaster: &Forecaster, fields: &[(String, String)]) -> Html {
     let changes = fields.iter().filter(|(name, value)| name.starts_with("step.") && value != "1x");
     let changes: Vec<_> = changes.map(|(name, value)| format!("{name}={value}")).collect();
     // The two forecasts run one after the other, because each occupies a processor.
@@ -59,7 +59,7 @@ pub(crate) async fn render(plan: &str, forecaster: &Forecaster, fields: &[(Strin
     card.markup()
 }
 
-fn render_result(label: &str, result: &Result<PlanForecast, String>) -> Markup {
+fn render_result(label: &str, result: &Result<PlanForecast, String>) -> Html {
     html! {
         @match result {
             Ok(forecast) => p class="forecast" {

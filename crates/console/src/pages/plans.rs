@@ -2,7 +2,7 @@
 
 use baton_client::view::{Dataset, LastSuccess, PlanSummary};
 use baton_client::{Client, Error};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::data;
 use super::layout::Card;
@@ -49,7 +49,7 @@ impl Data {
     }
 }
 
-fn row(plan: &PlanSummary) -> [Markup; 7] {
+fn row(plan: &PlanSummary) -> [Html; 7] {
     let when = |success: Option<LastSuccess>| date_time(success.map(|success| success.ended_at));
     [
         html! {
@@ -79,7 +79,7 @@ mod tests {
     fn a_scheduled_drill_is_not_listed_as_a_plan() {
         let plans =
             ["shop", "drill:weekly"].map(|name| PlanSummary { plan: name.into(), ..Default::default() });
-        let page = Data { plans: plans.into(), datasets: Vec::new() }.render().markup().0;
+        let page = Data { plans: plans.into(), datasets: Vec::new() }.render().markup().into_string();
         assert!(page.contains("shop") && !page.contains("weekly"), "{page}");
     }
 }

@@ -3,12 +3,12 @@
 use baton_client::view::Promotion;
 use baton_plan::duration::describe;
 use baton_report::format::format_way;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::badge::Badge;
 
 /// Both bounds of the loss, each compared with the objective.
-pub(super) fn render(promotion: &Promotion) -> Markup {
+pub(super) fn render(promotion: &Promotion) -> Html {
     let Promotion { data, from, loss_ms, objective_ms, loss_if_writing_ms, .. } = promotion;
     html! {
         p { b { (data) } " " (format_way(promotion)) ". Data loss: " (render_loss(*loss_ms, *objective_ms)) }
@@ -20,7 +20,7 @@ pub(super) fn render(promotion: &Promotion) -> Markup {
     }
 }
 
-pub(super) fn render_loss(loss_ms: Option<u64>, objective_ms: Option<u64>) -> Markup {
+pub(super) fn render_loss(loss_ms: Option<u64>, objective_ms: Option<u64>) -> Html {
     html! {
         b class="amount" { @match loss_ms { None => "unknown", Some(0) => "none", Some(ms) => { "up to " (describe(ms)) } } } " "
         @match loss_ms.zip(objective_ms) {

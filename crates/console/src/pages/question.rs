@@ -2,7 +2,7 @@
 
 use baton_client::DecisionKind::{ResolveRetry, Retry};
 use baton_client::view::{Choice, StepStatus, StepView, Time};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::form::Offer;
 use super::page_clock::{PageClock, time};
@@ -16,7 +16,7 @@ use crate::text::prose;
 const MAX_FAILURE_CHARS: usize = 240;
 
 /// The title of a question, and its deadline.
-pub(super) fn heading(question: &Question<'_>, clock: PageClock) -> Markup {
+pub(super) fn heading(question: &Question<'_>, clock: PageClock) -> Html {
     let is_trouble = question.step.is_some_and(|step| step.status() != StepStatus::AwaitingApproval);
     let at = |ms: i64| time(Some(Time::from_ms(ms)));
     // Only the earlier deadline matters.
@@ -84,7 +84,7 @@ pub(super) fn step_details(step: &StepView) -> String {
 }
 
 /// Says how many questions did not fit on the page.
-pub(super) fn render_overflow(count: usize) -> Markup {
+pub(super) fn render_overflow(count: usize) -> Html {
     html! {
         @if count > MAX_QUESTIONS {
             p { "Not shown: " (format::count(count - MAX_QUESTIONS, "less urgent question")) ". More appear as these are answered." }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use baton_client::Client;
 use baton_client::view::{PlanReadiness, ReadinessList, ReadinessProblem, RegionList, Service};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::layout::{self, Card, Head, render_risk};
 use super::page_clock::date_time;
@@ -46,7 +46,7 @@ pub(super) fn render_by_region(
 }
 
 /// Opens the page of [`render_check`], for one plan or for all.
-pub(super) fn check_button(plan: Option<&str>) -> Markup {
+pub(super) fn check_button(plan: Option<&str>) -> Html {
     html! {
         form class="check" action="/ready" {
             span role="status" {}
@@ -62,7 +62,7 @@ pub(super) fn render_for_plan(name: &str, readiness: Option<&PlanReadiness>) -> 
 }
 
 /// The page with the result of a check that the visitor has asked for.
-pub(crate) fn render_check(name: Option<&str>, list: &ReadinessList) -> Markup {
+pub(crate) fn render_check(name: Option<&str>, list: &ReadinessList) -> Html {
     let is_shown = |plan: &PlanReadiness| {
         list.services.iter().any(|one| one.recovery.plan == plan.plan && one.recovery.if_lost == plan.if_lost)
     };
@@ -91,7 +91,7 @@ pub(crate) fn render_check(name: Option<&str>, list: &ReadinessList) -> Markup {
     layout::render(&Head { title: "Readiness · Baton", ..Head::default() }, &body)
 }
 
-fn render_details(plan: &PlanReadiness) -> Markup {
+fn render_details(plan: &PlanReadiness) -> Html {
     let columns =
         [Short("If lost"), Short("Ready"), Short("Would take"), Text("Would lose"), Short("Checked")];
     let [_, _, verdict, recovery_time, loss] = plan_row(plan);
@@ -108,13 +108,13 @@ fn render_details(plan: &PlanReadiness) -> Markup {
     }
 }
 
-pub(super) fn render_problems(class: &str, problems: &[ReadinessProblem]) -> Markup {
+pub(super) fn render_problems(class: &str, problems: &[ReadinessProblem]) -> Html {
     html! {
         ul class="risks" { @for problem in problems { (render_risk(class, prose(&problem.summary()), html! { "Next: " code { (problem.next) } })) } }
     }
 }
 
-fn region_rows(region: &str, plans: &[&PlanReadiness]) -> Vec<[Markup; 5]> {
+fn region_rows(region: &str, plans: &[&PlanReadiness]) -> Vec<[Html; 5]> {
     let plans: Vec<_> =
         plans.iter().copied().filter(|plan| plan.if_lost.as_deref() == Some(region)).collect();
     let remark = |text: String| [html! {}, html! { small { (text) } }, html! {}, html! {}, html! {}];
@@ -128,7 +128,7 @@ fn region_rows(region: &str, plans: &[&PlanReadiness]) -> Vec<[Markup; 5]> {
     rows
 }
 
-pub(super) fn plan_row(plan: &PlanReadiness) -> [Markup; 5] {
+pub(super) fn plan_row(plan: &PlanReadiness) -> [Html; 5] {
     let badge = match plan.ready {
         Some(true) => Badge::new("done", "done", "yes"),
         Some(false) => Badge::new("bad", "risk", "no"),

@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 use baton_client::view::{Event, EventKind, RunView, StepStatus};
 use baton_plan::duration::describe;
-use maud::{Markup, html};
+use maud::{Html, html};
 use tokio::time::Instant;
 
 use super::form::FormOptions;
@@ -129,7 +129,7 @@ impl Data {
         RenderedPage { arrange, ..RenderedPage::new(&title, parts) }
     }
 
-    fn render_loss(&self) -> Markup {
+    fn render_loss(&self) -> Html {
         html! {
             section class="card" id="loss" aria-label="Data loss" {
                 @for moved in &self.run.promotions { div { (promotion::render(moved)) } }
@@ -140,7 +140,7 @@ impl Data {
         }
     }
 
-    pub(super) fn render_step(&self, name: &str, clock: PageClock, forms: &FormOptions) -> Option<Markup> {
+    pub(super) fn render_step(&self, name: &str, clock: PageClock, forms: &FormOptions) -> Option<Html> {
         Some(step::render(&self.context(clock, forms), self.run.step(name)?))
     }
 
@@ -149,7 +149,7 @@ impl Data {
     }
 }
 
-fn arrange(parts: &[Markup]) -> Markup {
+fn arrange(parts: &[Html]) -> Html {
     let [stale, head, clock, loss, questions, graph, timeline, events, step, course, notes] = parts else {
         return html! {};
     };
@@ -170,7 +170,7 @@ fn render_graph(run: &RunView) -> Part {
     graph::render_card(&graph::run_nodes(run), note)
 }
 
-fn render_head(run: &RunView, forms: &FormOptions) -> Markup {
+fn render_head(run: &RunView, forms: &FormOptions) -> Html {
     // As in the lists of runs, the members of a fan-out or child plan count instead of their group.
     let groups = graph::group_progress(run);
     let steps: Vec<_> = run.steps.iter().filter(|step| !groups.contains_key(step.step.as_str())).collect();
@@ -217,7 +217,7 @@ mod tests {
     use crate::samples::{approval, failed, run, step};
 
     fn page(run: RunView) -> String {
-        Data::new(run.into(), &[]).render(PageClock(Some(0)), &FormOptions::default()).markup().0
+        Data::new(run.into(), &[]).render(PageClock(Some(0)), &FormOptions::default()).markup().into_string()
     }
 
     #[test]
@@ -226,7 +226,8 @@ mod tests {
         let mut steps: Vec<_> = [failed("all", None)].into_iter().chain((0..290).map(item)).collect();
         steps[218] = failed("all[217]", Some("all"));
         let data = Data::new(run(steps).into(), &[]);
-        let details = data.render_step("all", PageClock(None), &FormOptions::default()).unwrap().0;
+        let details =
+            data.render_step("all", PageClock(None), &FormOptions::default()).unwrap().into_string();
         assert!(details.find("all[217]").unwrap() < details.find("all[0]").unwrap(), "{details}");
     }
 
@@ -244,7 +245,7 @@ mod tests {
     fn control_characters_are_replaced_in_text_and_kept_in_forms() {
         let name = "all[a\u{202e}\u{1}b]";
         let data = Data::new(run(vec![failed(name, None)]).into(), &[]);
-        let page = data.render(PageClock(None), &FormOptions::default()).markup().0;
+        let page = data.render(PageClock(None), &FormOptions::default()).markup().into_string();
         assert!(page.contains(&format!(r#"name="step" value="{name}""#)), "{page}");
         for markup in [page, data.render_timeline_file(), graph::render_file(&data.run)] {
             let text: String = markup.split(['<', '>']).step_by(2).collect();

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use baton_client::view::{RunStatus, RunSummary, Time};
 use baton_client::{Client, Error, Filter, Search};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde::Deserialize;
 
 use super::form::FormOptions;
@@ -181,7 +181,7 @@ impl Data {
     }
 }
 
-fn select(label: &str, name: &str, options: &[(&str, &str)], selected: &str) -> Markup {
+fn select(label: &str, name: &str, options: &[(&str, &str)], selected: &str) -> Html {
     html! {
         label {
             (label)
@@ -190,7 +190,7 @@ fn select(label: &str, name: &str, options: &[(&str, &str)], selected: &str) -> 
     }
 }
 
-fn row(run: &RunSummary, clock: PageClock, forms: &FormOptions) -> [Markup; 6] {
+fn row(run: &RunSummary, clock: PageClock, forms: &FormOptions) -> [Html; 6] {
     [
         run_link(&run.run, run.drill),
         html! { (summary_badge(run)) @if let Some(reason) = &run.reason { br; small { (prose(&shorten(reason, MAX_REASON_CHARS))) } } },
@@ -201,11 +201,11 @@ fn row(run: &RunSummary, clock: PageClock, forms: &FormOptions) -> [Markup; 6] {
     ]
 }
 
-pub(super) fn start_again_link(plan: &str, run: &str, forms: &FormOptions) -> Markup {
+pub(super) fn start_again_link(plan: &str, run: &str, forms: &FormOptions) -> Html {
     html! { @if !is_generated(plan) && forms.rights.has_role("operator", Some(plan)) { a href=(address::start_again(plan, run)) { "Start again…" } } }
 }
 
-pub(super) fn run_link(run: &str, is_drill: bool) -> Markup {
+pub(super) fn run_link(run: &str, is_drill: bool) -> Html {
     html! { a class="run-link" href=(address::run(run)) { (run) } @if is_drill { " " small class="tag" { "drill" } } }
 }
 

@@ -3,7 +3,7 @@
 use baton_client::view::{PlanSummary, RunView};
 use baton_client::{Client, Error};
 use futures::future::try_join_all;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde::Deserialize;
 
 use super::layout::{self, Head};
@@ -29,7 +29,7 @@ pub(crate) struct SearchQuery {
 struct Hit {
     name: String,
     address: String,
-    detail: Markup,
+    detail: Html,
 }
 
 struct Group {
@@ -75,7 +75,7 @@ pub(crate) async fn find_everywhere(client: &Client, query: SearchQuery) -> Resu
     let scope = "The search covers services, plans, runs, automation, regions, agents, and the steps of the ten newest active runs. \
                  To find a step of another run, search from the page of that run.";
     let mut results = Results { query, groups: Vec::new(), scope };
-    let hit = |name: &str, address: String, detail: Markup| Hit { name: name.to_owned(), address, detail };
+    let hit = |name: &str, address: String, detail: Html| Hit { name: name.to_owned(), address, detail };
     let described = |plan: &&PlanSummary| {
         results.is_match(&plan.plan)
             || plan.description.iter().chain(&plan.owner).any(|text| results.is_match(text))
@@ -140,7 +140,7 @@ impl Results {
         hits.next().filter(|_| hits.next().is_none()).map(|hit| hit.address.as_str())
     }
 
-    pub(crate) fn render(&self) -> Markup {
+    pub(crate) fn render(&self) -> Html {
         let text = self.query.q.trim();
         let count = format::count(self.groups.iter().map(|group| group.hits.len()).sum(), "result");
         let body = html! {

@@ -100,7 +100,7 @@ impl Data {
         if self.is_deleted {
             parts.iter_mut().filter(|part| part.id != "lead").for_each(Part::clear);
         }
-        let arrange = |parts: &[maud::Markup]| {
+        let arrange = |parts: &[maud::Html]| {
             let [
                 stale,
                 lead,

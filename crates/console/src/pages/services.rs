@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use baton_client::view::{Health, PlanReadiness, RegionList, RegionStatus, Service};
 use baton_plan::duration::describe;
 use baton_report::services::{Duty, describe_side, is_urgent, remedy};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::layout::Card;
 use super::page_clock::{PageClock, time};
@@ -45,12 +45,12 @@ impl Readiness {
     }
 }
 
-pub(super) fn service_link(name: &str) -> Markup {
+pub(super) fn service_link(name: &str) -> Html {
     html! { a href=(address::service(name)) { (name) } }
 }
 
 /// The first problem of a service, since when it is down, and what Baton is doing.
-pub(super) fn render_state(service: &Service, clock: PageClock) -> Markup {
+pub(super) fn render_state(service: &Service, clock: PageClock) -> Html {
     html! {
         @if let Some(problem) = service.problems.first() { p { (prose(&problem.what)) } }
         dl class="pairs" {
@@ -133,7 +133,7 @@ pub(super) fn render(services: Option<&[Service]>, list: &RegionList) -> Part {
 }
 
 /// The name of a region, and the sum of what its loss would mean.
-fn render_region(name: &str, services: &[Service], list: &RegionList) -> Markup {
+fn render_region(name: &str, services: &[Service], list: &RegionList) -> Html {
     let recoveries = Vec::from_iter(services.iter().filter_map(|service| service.if_lost.get(name)));
     let mut counts = BTreeMap::<Readiness, usize>::new();
     recoveries.iter().for_each(|one| *counts.entry(Readiness::of(one)).or_default() += 1);
@@ -149,7 +149,7 @@ fn render_region(name: &str, services: &[Service], list: &RegionList) -> Markup 
     }
 }
 
-fn render_row(key: &RowKey, members: &[&Service], regions: &[&str]) -> Markup {
+fn render_row(key: &RowKey, members: &[&Service], regions: &[&str]) -> Html {
     let first = members[0];
     let has_side = |sides: &[Option<(Duty, String)>]| sides.iter().any(Option::is_some);
     let links = html! { @for (at, one) in members.iter().enumerate() { @if at > 0 { ", " } (service_link(&one.name)) } };

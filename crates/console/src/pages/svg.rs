@@ -1,6 +1,6 @@
 //! The glyphs, and the export of pictures as standalone SVG files.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Paths instead of characters, because some fonts would turn those into emoji.
 const GLYPHS: [(&str, &str); 10] = [
@@ -23,7 +23,7 @@ const GLYPHS: [(&str, &str); 10] = [
 ];
 
 /// The definitions of all glyphs.
-pub(super) fn sprite() -> Markup {
+pub(super) fn sprite() -> Html {
     html! {
         @for (name, path) in GLYPHS {
             symbol id={ "g-" (name) } viewBox="0 0 16 16" { path d=(path) fill-rule="evenodd" {} }
@@ -41,6 +41,6 @@ pub(super) fn render_standalone(picture: &str) -> String {
     let style = format!("{variables}{pictures}svg {{ background: var(--paper) }}");
     format!(
         "{tag} xmlns=\"http://www.w3.org/2000/svg\"><style>{style}</style><defs>{}</defs>{content}",
-        sprite().0
+        sprite().into_string()
     )
 }

@@ -4,7 +4,7 @@ use baton_client::view::{Episode, Time, WatchReport, WatchedOutage};
 use baton_client::{Client, Error};
 use baton_plan::duration::describe;
 use baton_report::watch::{coverage, happened, harm, help, would, would_have_hurt, would_in};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::layout::{Card, render_headline, stale_warning};
 use super::page_clock::{date_time, system_time_ms};
@@ -73,7 +73,7 @@ impl Data {
         RenderedPage::new(&title, parts)
     }
 
-    fn render_timeline(&self) -> Markup {
+    fn render_timeline(&self) -> Html {
         let (report, now_ms) = (&self.report, self.report.until.map_or(self.fetched_ms, Time::as_ms));
         let span = |class, began: Time, ended: Option<Time>| {
             (class, began.as_ms(), ended.map_or(now_ms, Time::as_ms))
@@ -95,7 +95,7 @@ impl Data {
     }
 }
 
-fn render_lanes(lanes: &[(&str, Vec<Bar>)]) -> Markup {
+fn render_lanes(lanes: &[(&str, Vec<Bar>)]) -> Html {
     let bars = || lanes.iter().flat_map(|(_, bars)| bars);
     let zero_ms = bars().map(|(_, from, _)| *from).min().unwrap_or(0);
     let offset = |ms: i64| u64::try_from(ms - zero_ms).unwrap_or(0);
@@ -115,7 +115,7 @@ fn render_lanes(lanes: &[(&str, Vec<Bar>)]) -> Markup {
     }
 }
 
-fn render_episode(episode: &Episode) -> Markup {
+fn render_episode(episode: &Episode) -> Html {
     html! { li {
         p { b { (date_time(Some(episode.began_at))) } ": " (prose(&episode.cause)) }
         p { "Baton would have " (prose(&would(episode))) ". In fact, " (happened(episode)) "." }
@@ -123,7 +123,7 @@ fn render_episode(episode: &Episode) -> Markup {
 }
 
 /// The plot compares the real outage with the time until Baton's first action.
-fn render_outage(outage: &WatchedOutage) -> Markup {
+fn render_outage(outage: &WatchedOutage) -> Html {
     let began_ms = outage.began_at.as_ms();
     let bar = |class, ms: u64| (class, began_ms, began_ms.saturating_add_unsigned(ms));
     let waited = outage.acted_after_ms.map(|ms| ("delay", vec![bar("work", ms)]));

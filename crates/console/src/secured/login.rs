@@ -7,7 +7,7 @@ use baton_identity::authority::LOGIN;
 use baton_identity::oidc::Provider;
 use baton_identity::oidc::code::CodeFlow;
 use cookie::time::Duration;
-use maud::{Markup, html};
+use maud::html;
 use serde::Deserialize;
 
 use super::cookies::{self, PENDING, TICKET};
@@ -153,9 +153,9 @@ async fn page(site: &Site, next: &str, why: Option<&str>) -> Html<String> {
     })
 }
 
-fn render(content: &Markup) -> Html<String> {
+fn render(content: &maud::Html) -> Html<String> {
     let body = html! { section class="card" id="login" { h1 { "Log in" } (content) } };
-    Html(layout::render(&Head { title: "Log in · Baton", ..Head::default() }, &body).0)
+    Html(layout::render(&Head { title: "Log in · Baton", ..Head::default() }, &body).into_string())
 }
 
 #[cfg(test)]

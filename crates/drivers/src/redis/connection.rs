@@ -52,7 +52,7 @@ impl Connection {
     }
 
     pub(super) async fn ask<T: FromRedisValue>(&mut self, words: &[&str]) -> Result<T, Failure> {
-        Ok(T::from_owned_redis_value(self.exchange(words).await?)?)
+        Ok(T::from_redis_value(self.exchange(words).await?).map_err(RedisError::from)?)
     }
 
     async fn exchange(&mut self, words: &[&str]) -> Result<Value, Failure> {

@@ -178,8 +178,8 @@ mod tests {
     fn combine(members: [&str; 2]) -> String {
         let outputs = |text: &str| {
             let pairs = text.split(' ').filter_map(|word| word.split_once('='));
-            Some(pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect())
-                .filter(|_| !text.is_empty())
+            (!text.is_empty())
+                .then(|| pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect())
         };
         let all = Vec::from_iter(
             ["a", "b"].into_iter().zip(members.map(|text| outputs(text).ok_or("silent".to_owned()))),

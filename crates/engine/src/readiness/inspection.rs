@@ -2,7 +2,6 @@
 //! and statements, so that many steps share one. Whatever depends on a value that only a run has is not checked.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 
 use baton_plan::native::{FieldValue, Kind, Native};
 use baton_plan::plan::{Action, Command, Work};
@@ -201,7 +200,7 @@ pub(super) fn ready_query(
 }
 
 fn query(command: &Command, purpose: Purpose, timeout_ms: u64, scope: CheckScope<'_>) -> Query {
-    let Ok(query) = Query::new(command, purpose, timeout_ms, |text| Ok::<_, Infallible>(scope.render(text)));
+    let Ok(query) = Query::new(command, purpose, timeout_ms, |text| Ok::<_, !>(scope.render(text)));
     query
 }
 

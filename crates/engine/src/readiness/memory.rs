@@ -1,7 +1,6 @@
 //! Compares the memory that overlapping steps have needed with the memory that their agents have now.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 
 use baton_plan::plan::Command;
 use baton_plan::reference::Template;
@@ -43,7 +42,7 @@ impl MemoryNeed {
         let agents =
             available.map(|agent| (agent.join.instance.agent.clone(), agent.join.boot.clone())).collect();
         let command = Command::Argv(["/bin/sh", "-c", SCRIPT].map(Template::literal).into());
-        let text = |word: &Template| Ok::<_, Infallible>(word.as_literal().unwrap_or_default().to_owned());
+        let text = |word: &Template| Ok::<_, !>(word.as_literal().unwrap_or_default().to_owned());
         let Ok(query) = Query::new(&command, Purpose::Perform, QUERY_TIMEOUT_MS, text);
         MemoryNeed { region: region.to_owned(), bytes, agents, query }
     }

@@ -162,7 +162,7 @@ mod tests {
     fn a_token_without_a_key_id_is_checked_with_every_key() {
         let rsa = |n: &str| serde_json::json!({"kty": "RSA", "n": n, "e": "AQAB"});
         let unknown = serde_json::json!({"kty": "OKP", "x": "AA"});
-        let other = rsa(&format!("{}{}", &MODULUS[..8].repeat(2), &MODULUS[16..]));
+        let other = rsa(&format!("{}{}", MODULUS[..8].repeat(2), &MODULUS[16..]));
         let read = |keys: Value| {
             let keys = serde_json::from_value(serde_json::json!({"keys": keys})).unwrap();
             read(RSA_TOKEN, &keys, &provider()).map(|person| person.id).map_err(|error| error.0)

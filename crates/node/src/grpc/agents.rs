@@ -102,8 +102,8 @@ impl AgentsService {
                 tokio::select! {
                     biased;
                     () = session.run(first, incoming) => {}
-                    never = routes, if serves_routes => match never {},
-                    never = sentinels, if is_sentinel => match never {},
+                    never = routes, if serves_routes => never,
+                    never = sentinels, if is_sentinel => never,
                 }
             }
         };

@@ -156,7 +156,14 @@ impl PeerService {
     async fn handle_vote(&self, request: Request<Frame>) -> Answer {
         let frame = request.into_inner();
         let record = self.read_vote_request(&frame)?;
-        let response = self.cluster.raft().vote(convert::vote_request(record)).await;
+        let (raft, is_transfer) = (self.cluster.raft(), record.transfer);
+        let mut request = convert::vote_request(record);
+        if is_transfer {
+            // The record does not say who has handed over. No read relies on Raft's lease, so any leader counts.
+            let followed = raft.with_raft_state(|state| *state.vote_ref()).await;
+            request.leadership_transfer_from = Some(followed.map_err(stopped)?);
+        }
+        let response = raft.vote(request).await;
         self.answer(&frame, &convert::vote_answer(response.map_err(stopped)?))
     }
 

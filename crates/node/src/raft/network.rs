@@ -21,8 +21,7 @@ use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError};
 use openraft::network::{Backoff, RPCOption, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesResponse, SnapshotResponse, StreamAppendResult, TransferLeaderRequest,
-    TransferLeaderResponse, VoteRequest, VoteResponse,
+    SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::{OptionalSend, RaftNetworkFactory, RaftNetworkV2};
 use tonic::transport::Channel;
@@ -109,7 +108,7 @@ impl RaftNetworkFactory<Types> for Network {
     }
 }
 
-type Answers<'s> = Result<BoxStream<'s, Result<StreamAppendResult<Types>, RPCError<Types>>>, RPCError<Types>>;
+type Answers<'s> = Result<BoxStream<'s, Result<AppendResult, RPCError<Types>>>, RPCError<Types>>;
 
 impl RaftNetworkV2<Types> for Link {
     type SnapshotData = SnapshotBytes;
@@ -118,7 +117,7 @@ impl RaftNetworkV2<Types> for Link {
         &mut self,
         request: AppendRequest,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+    ) -> Result<AppendResult, RPCError<Types>> {
         if self.purpose == Purpose::Heartbeat && self.is_muted.load(Ordering::Relaxed) {
             return Err(CallError::Muted.into());
         }
@@ -133,8 +132,7 @@ impl RaftNetworkV2<Types> for Link {
                 call.instrument(debug_span!(target: "stage", "replicate", to = self.id, through)).await?
             }
         };
-        self.check_answer(&asked, &answer)?;
-        Ok(convert::append_response(answer))
+        Ok(self.check_answer(&asked, answer)?)
     }
 
     fn stream_append<'s, S>(&'s mut self, input: S, option: RPCOption) -> BoxFuture<'s, Answers<'s>>

@@ -166,8 +166,6 @@ fn raft_config(config: &Config) -> anyhow::Result<Arc<openraft::Config>> {
         enable_leader_restore: Some(false),
         snapshot_policy: SnapshotPolicy::LogsSinceLast(config.snapshot_after),
         max_in_snapshot_log_to_keep: config.snapshot_after / 5,
-        // Must exceed the snapshot's interval, or a follower gets one snapshot after another.
-        replication_lag_threshold: 2 * config.snapshot_after,
         install_snapshot_timeout: 60_000,
         ..openraft::Config::default()
     };

@@ -26,8 +26,10 @@ pub(crate) type StoredMembership = openraft::alias::StoredMembershipOf<Types>;
 pub(crate) type SnapshotMeta = openraft::alias::SnapshotMetaOf<Types>;
 /// What a leader asks a follower to append.
 pub(crate) type AppendRequest = openraft::raft::AppendEntriesRequest<Types>;
-/// The result of one such request in a stream.
-pub(crate) type Appended = Result<openraft::raft::StreamAppendResult<Types>, openraft::errors::Fatal<Types>>;
+/// The last entry that the follower has accepted, or why it has refused.
+pub(crate) type AppendResult = openraft::raft::AppendResult<Types>;
+/// The result of one request in a stream.
+pub(crate) type Appended = Result<AppendResult, openraft::errors::Fatal<Types>>;
 pub(crate) type Membership = openraft::Membership<u64, Member>;
 
 /// The members whose ids are wanted, by id.

@@ -126,7 +126,7 @@ fn default_retry(
             // The plan's default retry is for idempotent steps, so an override that is not idempotent does not inherit
             // it.
             let holds = base.sets_retry || can_detect_effect || idempotent == Some(true);
-            Some(base.work.retry).filter(|_| holds && !base.replaces_command)
+            (holds && !base.replaces_command).then_some(base.work.retry)
         }
         None => defaults.retry.filter(|_| idempotent == Some(true) && command_field(fields).is_some()),
     }

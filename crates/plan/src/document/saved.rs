@@ -4,16 +4,12 @@ use std::borrow::Cow;
 
 /// Converts UTF-16 to UTF-8. Windows calls that encoding "Unicode". Returns all other bytes unchanged.
 pub fn decoded(bytes: &[u8]) -> Cow<'_, [u8]> {
-    let units: fn([u8; 2]) -> u16 = match bytes {
-        [0xFF, 0xFE, ..] | [1..=255, 0, 1..=255, 0, ..] => u16::from_le_bytes,
-        [0xFE, 0xFF, ..] | [0, 1..=255, 0, 1..=255, ..] => u16::from_be_bytes,
+    let text = match bytes {
+        [0xFF, 0xFE, ..] | [1..=255, 0, 1..=255, 0, ..] => String::from_utf16le(bytes),
+        [0xFE, 0xFF, ..] | [0, 1..=255, 0, 1..=255, ..] => String::from_utf16be(bytes),
         _ => return bytes.into(),
     };
-    let units: Vec<u16> = bytes.chunks_exact(2).map(|pair| units([pair[0], pair[1]])).collect();
-    match String::from_utf16(&units) {
-        Ok(text) if bytes.len().is_multiple_of(2) => Cow::Owned(text.into_bytes()),
-        _ => bytes.into(),
-    }
+    text.map_or(bytes.into(), |text| text.into_bytes().into())
 }
 
 /// Removes empty documents before and after the real one, as templating tools leave them. All lines keep their numbers.

@@ -128,11 +128,7 @@ const PARSER_MESSAGES: [(&str, &str, &str); 11] = [
         "a `:` is not allowed here",
         "look above for a `[`, `{` or quote that is not closed",
     ),
-    (
-        "multiline quoted scalar",
-        "the quoted text continues on this line",
-        "close the quote on the line where it starts",
-    ),
+    ("unclosed quote", "this quote is never closed", "close the quote on the line where it starts"),
     (
         "did not find expected key",
         "the line does not fit the ones above",

@@ -7,6 +7,8 @@ pub(super) const MAX_BYTES: usize = 4096;
 const MAX_DEPTH: usize = 24;
 /// The largest number of operators, dots, commas and brackets together.
 const MAX_OPERATORS: usize = 250;
+/// The parser counts each operator of a chain as a level.
+pub(super) const MAX_RECURSION: u16 = (MAX_OPERATORS + MAX_DEPTH) as u16;
 
 const SIMPLER: &str = "compute a part of it in a step, and use that step's output";
 

@@ -144,18 +144,19 @@ impl ParamKind {
 /// The requirement for lists that these items violate in a cluster of this version; `None` if they are valid.
 pub(crate) fn list_violation(items: &[String], version: u32) -> Option<String> {
     let most = max_items(version);
-    let wanted = if items.len() > most {
-        format!("{most} items at most, and it has {}", items.len())
+    if items.len() > most {
+        Some(format!("{most} items at most, and it has {}", items.len()))
     } else if let Some(long) = items.iter().find(|item| item.chars().count() > MAX_ITEM) {
-        format!("items of {MAX_ITEM} characters at most, and one begins with `{}`", shortened(long))
+        Some(format!("items of {MAX_ITEM} characters at most, and one begins with `{}`", shortened(long)))
     } else if let Some(odd) = items.iter().find(|item| item.contains([',', '\n', '\r'])) {
-        format!("items between commas, and one of them has a comma or a line end in it: `{}`", shortened(odd))
-    } else if let Some(odd) = items.iter().find(|item| item.contains(char::is_control)) {
-        format!("items without control characters, and one has some: `{}`", shortened(odd))
+        Some(format!(
+            "items between commas, and one of them has a comma or a line end in it: `{}`",
+            shortened(odd)
+        ))
     } else {
-        return None;
-    };
-    Some(wanted)
+        let odd = items.iter().find(|item| item.contains(char::is_control))?;
+        Some(format!("items without control characters, and one has some: `{}`", shortened(odd)))
+    }
 }
 
 /// Drivers, steps and triggers use the same regular expressions again and again, and compiling takes far longer than matching.

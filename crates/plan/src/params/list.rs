@@ -140,7 +140,7 @@ fn compact_json(json: &str) -> String {
             '"' => string_end(rest, '"').unwrap_or(1),
             _ => letter.len_utf8(),
         };
-        packed.extend(Some(&rest[..end]).filter(|_| !letter.is_whitespace()));
+        packed.extend((!letter.is_whitespace()).then_some(&rest[..end]));
         rest = &rest[end..];
     }
     packed

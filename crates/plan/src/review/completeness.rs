@@ -116,6 +116,6 @@ fn review_owners(reviewer: &mut Reviewer<'_>) {
     let [first, ..] = nobodys[..] else { return };
     let message = format!("no owner is named for {}", format_names(reviewer.plan, &nobodys, 3));
     let help = "add `metadata.owner` with the team that is called at night, or an `owner` to each step";
-    let place = Some(first).filter(|_| nobodys.len() < reviewer.plan.steps.len());
+    let place = (nobodys.len() < reviewer.plan.steps.len()).then_some(first);
     reviewer.add_finding(OWNER, place, message, help);
 }

@@ -1,6 +1,6 @@
 //! The runbook as one HTML file that needs nothing else, and can be printed.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::content::{FINALLY, INTRODUCTION, Runbook};
 use super::instruction::{Instruction, Line};
@@ -31,7 +31,7 @@ pub fn page(runbook: &Runbook) -> String {
     document(&format!("Runbook {}", runbook.name), &content)
 }
 
-fn step(Instruction { number, name, description, lines, .. }: &Instruction) -> Markup {
+fn step(Instruction { number, name, description, lines, .. }: &Instruction) -> Html {
     html! {
         section {
             h3 { (number) ". " (name) }
@@ -42,7 +42,7 @@ fn step(Instruction { number, name, description, lines, .. }: &Instruction) -> M
     }
 }
 
-fn line(Line { label, text, code }: &Line) -> Markup {
+fn line(Line { label, text, code }: &Line) -> Html {
     html! {
         p { b { (label) } " " (text) }
         @if let Some(code) = code { pre { code { (code) } } }

@@ -1,7 +1,6 @@
 //! One step of a runbook: what a person types, checks and decides in place of Baton.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::convert::Infallible;
 use std::time::Duration;
 
 use baton_plan::dataset::LagProbe;
@@ -466,7 +465,7 @@ fn script(
     let arguments = loop {
         match command {
             Command::Native(native) => {
-                let Ok(fields) = native.render(|text| Ok::<_, Infallible>(fill(text)));
+                let Ok(fields) = native.render(|text| Ok::<_, !>(fill(text)));
                 let fields = serde_json::from_str(&fields).unwrap_or_default();
                 return translate(native.kind, &fields, is_question);
             }

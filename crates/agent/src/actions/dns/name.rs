@@ -94,14 +94,19 @@ fn route(mut action: Dns, ttl: Option<u32>, token: u64) -> Result<(), Failure> {
         .into());
     }
     let (name, mut update) = (parse_name(&place.name)?, action.build_update()?);
-    let text =
-        |ttl: u32, text: String| Record::from_rdata(name.clone(), ttl, RData::TXT(TXT::new(vec![text])));
+    let text = |ttl: u32, text: String| {
+        let data = TXT::try_from(text)
+            .map_err(|error| format!("{} has a TXT record that is no token: {error}. Delete it", place.name));
+        data.map(|data| Record::from_rdata(name.clone(), ttl, RData::TXT(data)))
+    };
     if stored.is_empty() {
         update.add_answer(whole_set(&name, DNSClass::NONE, RecordType::TXT));
     }
-    stored.into_iter().for_each(|own| _ = update.add_answer(text(0, own)));
+    for own in stored {
+        update.add_answer(text(0, own)?);
+    }
     update.add_authority(whole_set(&name, DNSClass::ANY, RecordType::TXT));
-    update.add_authority(text(action.ttl, token.to_string()));
+    update.add_authority(text(action.ttl, token.to_string())?);
     let mut answer = send(&action, update)?;
     if answer.response_code != ResponseCode::NoError
         && !matches!(answer.response_code, ResponseCode::YXRRSet | ResponseCode::NXRRSet)

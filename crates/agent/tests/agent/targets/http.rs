@@ -220,6 +220,7 @@ mod tls {
             rcgen::generate_simple_self_signed(["localhost".to_owned(), "chat.test".to_owned()]).unwrap();
         bench.write("ca.pem", &made.cert.pem());
         let key = PrivatePkcs8KeyDer::from(made.signing_key.serialize_der());
+        #[expect(deprecated, reason = "post-quantum key exchange needs a second crypto library")]
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let config =
             ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions().unwrap();

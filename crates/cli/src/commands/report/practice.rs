@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use jiff::civil::Date;
 use serde::Serialize;
 
@@ -63,7 +63,7 @@ pub(super) fn run(arguments: &PracticeArgs) -> Result<Exit, Failure> {
         inventory::people(&read_text(file)?)
             .map_err(|why| Failure::usage(format!("{file} is not a list of people: {why}")))
     };
-    let (people, now) = (arguments.people.as_deref().map(read_people).transpose()?, Zoned::now());
+    let (people, now) = (arguments.people.as_deref().map(read_people).transpose()?, ZonedDateTime::now());
     let mut records = BTreeMap::new();
     for path in &arguments.paths {
         for file in files(path, &["md", "markdown", "txt"])? {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use baton_client::view::{RunStatus, RunView, Time};
 use baton_client::{Client, Filter, Search};
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use serde::Serialize;
 
 use crate::arguments::connection::duration;
@@ -61,7 +61,7 @@ struct Unreviewed {
 
 pub(super) async fn run(arguments: ReviewsArgs) -> Result<Exit, Failure> {
     let ReviewsArgs { paths, since, within, strict, query } = arguments;
-    let now = Zoned::now();
+    let now = ZonedDateTime::now();
     let mut reviews = Vec::new();
     for path in &paths {
         for file in files(path, &["md"])? {
@@ -134,7 +134,7 @@ async fn find_unreviewed(
     since: Duration,
     within: Duration,
     known: &BTreeSet<&str>,
-    now: &Zoned,
+    now: &ZonedDateTime,
 ) -> Result<Vec<Unreviewed>, Failure> {
     let mut search = Search::default();
     search.filter = Filter { limit: MAX_RUNS, ..Filter::default() };

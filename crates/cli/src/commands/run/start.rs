@@ -6,7 +6,7 @@ use std::time::Duration;
 use baton_client::view::StartedRun;
 use baton_client::{Client, Error, Origin, Start, StartOptions};
 use clap::ValueEnum;
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use jiff::tz::TimeZone;
 
 use super::wait::{wait, warn_about_timeout_flag};
@@ -52,7 +52,7 @@ pub(crate) struct StartArgs {
     profile: Option<String>,
     /// Start at this time: `02:00 Europe/Berlin`, `2026-12-22 02:00 UTC` or RFC 3339. The run takes its locks only then
     #[arg(long, value_name = "TIME", value_parser = parse_start_time)]
-    at: Option<Zoned>,
+    at: Option<ZonedDateTime>,
     /// Do not ask for confirmation
     #[arg(long)]
     yes: bool,
@@ -96,7 +96,10 @@ pub(crate) async fn run(arguments: StartArgs) -> Result<Exit, Failure> {
     };
     let mut terms = StartOptions::default();
     (terms.known_regions, terms.profile) = (!arguments.new_regions, arguments.profile);
-    terms.not_before = arguments.at.as_ref().map(|at| at.timestamp().into());
+    terms.not_before = arguments
+        .at
+        .as_ref()
+        .map(|at| at.timestamp().try_into().expect("Linux's clock covers all of jiff's times"));
     let may_ask = prompt::is_at_terminal() && !arguments.yes;
     let (has_problems, ()) = tokio::join!(
         print_known_problems(&client, &start, output.format),
@@ -219,8 +222,8 @@ pub(crate) fn print_warnings(started: &StartedRun, format: Format) {
 }
 
 /// Reads `--at`.
-fn parse_start_time(text: &str) -> Result<Zoned, String> {
-    point_in_time::read(text, &Zoned::now())
+fn parse_start_time(text: &str) -> Result<ZonedDateTime, String> {
+    point_in_time::read(text, &ZonedDateTime::now())
 }
 
 /// Splits K=V.

@@ -14,7 +14,7 @@ use baton_engine::stamp::Moment;
 use baton_plan::Automation;
 use baton_plan::automation::{Trigger, When};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use serde_json::json;
 
 use crate::arguments::connection::duration;
@@ -74,7 +74,7 @@ struct Replay {
 pub(super) async fn run(arguments: TestArgs) -> Result<Exit, Failure> {
     let TestArgs { file, since, strict, query: QueryArgs { connection, output }, .. } = arguments;
     let cluster = if arguments.no_cluster { None } else { connection.client_if_named()? };
-    let (now, bytes) = (Zoned::now(), read(&file)?);
+    let (now, bytes) = (ZonedDateTime::now(), read(&file)?);
     let source = String::from_utf8_lossy(&bytes);
     let checked = Templates::default().check_automation(&bytes, cluster.as_ref()).await?;
     let automation = checked.map_err(|problems| invalid(&source, &file, &problems))?;
@@ -141,7 +141,7 @@ pub(super) async fn run(arguments: TestArgs) -> Result<Exit, Failure> {
     flaw.map_or(Ok(Exit::Done), |flaw| Err(Failure::new(Exit::InvalidPlan, flaw)))
 }
 
-fn read_outages(file: &str, now: &Zoned) -> Result<Vec<Occurrence>, Failure> {
+fn read_outages(file: &str, now: &ZonedDateTime) -> Result<Vec<Occurrence>, Failure> {
     outages::parse(&read_text(file)?, now).map_err(|why| {
         Failure::usage(format!("{file} is not a list of outages: {why}"))
             .hint("write one outage per line, such as 2026-12-20T03:15:00Z,east")

@@ -1,6 +1,6 @@
 //! One box of a graph.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::format::shorten;
 
@@ -65,7 +65,7 @@ fn wrap(name: &str) -> Vec<String> {
 }
 
 impl Node {
-    pub(super) fn render(&self, (x, y): (usize, usize), (width, height): (usize, usize)) -> Markup {
+    pub(super) fn render(&self, (x, y): (usize, usize), (width, height): (usize, usize)) -> Html {
         let path = if self.critical { " path" } else { "" };
         let caption = match self.progress {
             Some(progress) => format!("{} of {} done", progress.done, progress.total),

@@ -1,7 +1,7 @@
 //! Renders a graph as SVG.
 
 use baton_client::view::RunView;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::layout::lay_out;
 use super::node::{Node, box_size};
@@ -20,13 +20,13 @@ const MAX_FITTED_WIDTH: usize = 2400;
 
 struct Picture {
     /// The edges, and a slot for the boxes.
-    markup: Markup,
+    markup: Html,
     /// The id and the markup of each box.
     boxes: Vec<(String, String)>,
     width: usize,
 }
 
-pub(crate) fn render_card(nodes: &[Node], note: Markup) -> Part {
+pub(crate) fn render_card(nodes: &[Node], note: Html) -> Part {
     let Picture { markup, boxes, width } = render(nodes);
     let content = html! {
         @if width > MIN_ZOOM_WIDTH {
@@ -49,7 +49,7 @@ pub(crate) fn render_card(nodes: &[Node], note: Markup) -> Part {
 
 pub(crate) fn render_file(run: &RunView) -> String {
     let Picture { markup, boxes, .. } = render(&run_nodes(run));
-    svg::render_standalone(&Part::new("", markup).with_rows(boxes).markup().0)
+    svg::render_standalone(&Part::new("", markup).with_rows(boxes).markup().into_string())
 }
 
 fn render(nodes: &[Node]) -> Picture {
@@ -83,7 +83,7 @@ fn render(nodes: &[Node]) -> Picture {
         }
     };
     let boxes = nodes.iter().zip(&layout.nodes).map(|(node, (column, row))| {
-        (node.id.clone(), node.render((x(*column), y(*row)), (box_width, box_height)).0)
+        (node.id.clone(), node.render((x(*column), y(*row)), (box_width, box_height)).into_string())
     });
     Picture { markup, boxes: boxes.collect(), width }
 }

@@ -2,7 +2,7 @@
 
 use baton_client::view::{StepView, Time};
 use baton_plan::duration::describe;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::context::Context;
 use crate::badge::objective_badge;
@@ -10,7 +10,7 @@ use crate::forecast::wall_ms;
 use crate::pages::page_clock::time;
 use crate::pages::scale::Scale;
 
-pub(super) fn render(context: &Context<'_>) -> Markup {
+pub(super) fn render(context: &Context<'_>) -> Html {
     let Context { run, forecast, clock, .. } = context;
     let at = |ms: Option<i64>| time(ms.map(Time::from_ms));
     let is_over = run.has_ended() || run.recovery.over;
@@ -50,7 +50,7 @@ pub(super) fn render(context: &Context<'_>) -> Markup {
 }
 
 /// Renders the clock as a bar: time used, time spent waiting for people, time left, and the objective.
-fn render_bar(context: &Context<'_>, is_over: bool) -> Markup {
+fn render_bar(context: &Context<'_>, is_over: bool) -> Html {
     let run = context.run;
     let used_ms = if is_over { run.recovery.elapsed_ms } else { context.elapsed_ms() };
     let end_ms = context.forecast.end_ms().filter(|_| !is_over).map(|end_ms| context.offset_ms(end_ms));

@@ -2,7 +2,7 @@
 
 use baton_client::DecisionKind::*;
 use baton_client::view::{Direction, Mode, RunStatus, RunView, StepStatus, StepView};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::context::Context;
 use crate::pages::form::{Form, Offer};
@@ -12,7 +12,7 @@ use crate::{address, format};
 /// The summary of an undo names at most this many steps in one sentence.
 const MAX_NAMED_STEPS: usize = 6;
 
-pub(super) fn render_for_run(context: &Context<'_>) -> Markup {
+pub(super) fn render_for_run(context: &Context<'_>) -> Html {
     let offers = context.forms.allowed(run_offers(context.run), context.run, None);
     let form = Form::new("course-form", address::run(&context.run.run), offers);
     let form = Form { is_disabled: context.is_stale, ..form };
@@ -23,7 +23,7 @@ pub(super) fn render_for_run(context: &Context<'_>) -> Markup {
     }
 }
 
-pub(super) fn render_for_step(context: &Context<'_>, step: &StepView) -> Markup {
+pub(super) fn render_for_step(context: &Context<'_>, step: &StepView) -> Html {
     let has_question =
         context.questions.iter().any(|question| question.step.is_some_and(|one| one.step == step.step));
     let form = Form {

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use baton_client::view::{Event, EventKind, RunStatus};
 use baton_plan::duration::describe;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::address;
 use crate::badge::glyph;
@@ -81,10 +81,10 @@ fn render_group(newest: &Event, earlier: &[Event]) -> (String, String) {
             }
         }
     };
-    (id, row.0)
+    (id, row.into_string())
 }
 
-fn render_event(event: &Event, earlier: usize) -> Markup {
+fn render_event(event: &Event, earlier: usize) -> Html {
     let (class, name) = class_and_glyph(event);
     html! {
         span class={ "event " (class) @if is_decision(event) { " by-person" } } {

@@ -52,5 +52,5 @@ pub(super) fn render(context: &Context<'_>) -> String {
             @if omitted > 0 { text x=(NAME_X) y=(height - 9) { "Not shown: " (format::count(omitted, "step")) } }
         }
     };
-    svg::render_standalone(&replace_controls(picture.0))
+    svg::render_standalone(&replace_controls(picture.into_string()))
 }

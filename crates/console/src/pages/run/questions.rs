@@ -1,7 +1,7 @@
 //! The questions of a run, each with the form for its answer.
 
 use baton_client::view::{Approval, RunView, StepView};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::context::Context;
 use super::decisions::paused_offers;
@@ -20,14 +20,14 @@ pub(super) fn render(context: &Context<'_>) -> Part {
     let rows = context.questions.iter().take(MAX_QUESTIONS).enumerate().map(|(at, question)| {
         let id = format!("{}-details", question.form_id());
         let row = render_question(context, question, &id, at == 0 || count <= MAX_EXPANDED_QUESTIONS);
-        (id, row.0)
+        (id, row.into_string())
     });
     let element =
         html! { div class="stack" id="questions" { (rows_slot()) (question::render_overflow(count)) } };
     Part::new("questions", element).with_rows(rows.collect())
 }
 
-fn render_question(context: &Context<'_>, question: &Question<'_>, id: &str, is_expanded: bool) -> Markup {
+fn render_question(context: &Context<'_>, question: &Question<'_>, id: &str, is_expanded: bool) -> Html {
     let (run, step) = (context.run, question.step);
     let offers = step.map_or_else(|| paused_offers(run), question::step_offers);
     let has_answers = !offers.is_empty();
@@ -56,7 +56,7 @@ fn render_question(context: &Context<'_>, question: &Question<'_>, id: &str, is_
     }
 }
 
-fn render_facts(run: &RunView, step: &StepView) -> Markup {
+fn render_facts(run: &RunView, step: &StepView) -> Html {
     let known = question::step_details(step);
     html! {
         dl class="pairs" {
@@ -75,7 +75,7 @@ fn last_output_line(step: &StepView) -> Option<&str> {
     [&attempt.stderr, &attempt.stdout].into_iter().find_map(|text| text.trim_end().lines().last())
 }
 
-fn render_requirements(run: &RunView, approval: &Approval) -> Markup {
+fn render_requirements(run: &RunView, approval: &Approval) -> Html {
     html! {
         @match approval.approvers { 0 | 1 => "One person", count => { (count) " different people" } }
         @if !approval.roles.is_empty() { " with the role " (approval.roles.join(" or ")) }

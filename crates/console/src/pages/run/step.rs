@@ -2,7 +2,7 @@
 
 use baton_client::view::{AttemptView, Direction, Outcome, RunView, StepKind, StepStatus, StepView};
 use baton_plan::duration::describe;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::context::Context;
 use super::decisions;
@@ -31,7 +31,7 @@ pub(super) fn most_relevant<'a>(context: &Context<'a>) -> Option<&'a StepView> {
     asking.or_else(|| context.run.steps.iter().min_by_key(rank))
 }
 
-pub(super) fn render(context: &Context<'_>, step: &StepView) -> Markup {
+pub(super) fn render(context: &Context<'_>, step: &StepView) -> Html {
     let (run, clock) = (context.run, context.clock);
     let needs: Vec<_> = step.needs.iter().collect();
     let needed_by = run.steps.iter().filter(|other| other.needs.contains(&step.step));
@@ -74,7 +74,7 @@ pub(super) fn render(context: &Context<'_>, step: &StepView) -> Markup {
     }
 }
 
-fn links(run: &RunView, steps: &[&String]) -> Markup {
+fn links(run: &RunView, steps: &[&String]) -> Html {
     html! {
         @for (at, step) in steps.iter().take(MAX_LINKS).enumerate() { @if at > 0 { ", " } a href=(address::step(&run.run, step)) { (step) } }
         @if steps.len() > MAX_LINKS { " and " (steps.len() - MAX_LINKS) " more" }
@@ -82,7 +82,7 @@ fn links(run: &RunView, steps: &[&String]) -> Markup {
 }
 
 /// The items of a fan-out or the steps of a child plan. Those that need attention come first, then running ones.
-fn render_members(run: &RunView, group: &StepView) -> Markup {
+fn render_members(run: &RunView, group: &StepView) -> Html {
     let mut members: Vec<_> =
         run.steps.iter().filter(|step| step.parent.as_ref() == Some(&group.step)).collect();
     members.sort_by_key(|step| (!needs_attention(step), step.has_ended() || step.started_at.is_none()));
@@ -99,7 +99,7 @@ fn render_members(run: &RunView, group: &StepView) -> Markup {
     }
 }
 
-fn render_attempts(attempts: &[AttemptView], clock: PageClock) -> Markup {
+fn render_attempts(attempts: &[AttemptView], clock: PageClock) -> Html {
     html! {
         h3 { "Attempts" }
         ul class="rows" {

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use baton_client::view::{RunView, StepStatus, StepView};
 use baton_plan::duration::describe;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::context::Context;
 use crate::address;
@@ -25,11 +25,11 @@ pub(super) fn render(context: &Context<'_>) -> Part {
     let (run, scale) = (context.run, context.scale());
     let (steps, omitted) = listed_steps(run);
     let (progress, spans) = (group_progress(run), forecast_steps(run));
-    let mut rows = vec![("overlay".to_owned(), render_overlay(context, scale).0)];
+    let mut rows = vec![("overlay".to_owned(), render_overlay(context, scale).into_string())];
     rows.extend(steps.into_iter().map(|step| {
         let name = step.step.as_str();
         let track = render_track(context, step, spans.get(name), scale);
-        (format!("s-{name}"), render_line(context, step, progress.get(name), track).0)
+        (format!("s-{name}"), render_line(context, step, progress.get(name), track).into_string())
     }));
     let legend = html! {
         p class="legend" {
@@ -85,7 +85,7 @@ pub(super) fn listed_steps(run: &RunView) -> (Vec<&StepView>, usize) {
 }
 
 /// The vertical lines across all steps: ticks, the objective, and the present.
-fn render_overlay(context: &Context<'_>, scale: Scale) -> Markup {
+fn render_overlay(context: &Context<'_>, scale: Scale) -> Html {
     let line = |class: &str, x: Option<String>| html! { line class=(class) x1=[&x] x2=[&x] y2="100%" {} };
     html! {
         li class="overlay" id="overlay" aria-hidden="true" {
@@ -98,7 +98,7 @@ fn render_overlay(context: &Context<'_>, scale: Scale) -> Markup {
     }
 }
 
-fn render_line(context: &Context<'_>, step: &StepView, progress: Option<&Progress>, track: Markup) -> Markup {
+fn render_line(context: &Context<'_>, step: &StepView, progress: Option<&Progress>, track: Html) -> Html {
     let badge = step_badge(step);
     let delay_ms = usual_ms(step).and_then(|usual_ms| step.elapsed_ms.checked_sub(usual_ms));
     html! {
@@ -122,7 +122,7 @@ fn render_line(context: &Context<'_>, step: &StepView, progress: Option<&Progres
     }
 }
 
-fn render_track(context: &Context<'_>, step: &StepView, spans: Option<&StepSpans>, scale: Scale) -> Markup {
+fn render_track(context: &Context<'_>, step: &StepView, spans: Option<&StepSpans>, scale: Scale) -> Html {
     let run = context.run;
     let is_open = !step.has_ended() && !run.has_ended();
     let is_visible = |span: &Span| span.to_ms > span.from_ms;

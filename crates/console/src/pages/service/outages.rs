@@ -3,7 +3,7 @@
 use baton_client::view::{Availability, Outage, Service, Time};
 use baton_plan::duration::describe;
 use baton_report::{format_availability, format_receipt};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::address;
 use crate::format;
@@ -49,7 +49,7 @@ fn end_ms(outage: &Outage) -> i64 {
     outage.began_at.as_ms().saturating_add_unsigned(outage.lasted_ms)
 }
 
-fn render_strip(Availability { since, watched_ms, .. }: Availability, outages: &[Outage]) -> Markup {
+fn render_strip(Availability { since, watched_ms, .. }: Availability, outages: &[Outage]) -> Html {
     let spans = Vec::from_iter(outages.iter().map(|outage| (outage.began_at.as_ms(), end_ms(outage))));
     let (cell_ms, cells) = cells(since.as_ms(), since.as_ms().saturating_add_unsigned(watched_ms), &spans);
     let length = |cells: i64| describe((cell_ms * cells).unsigned_abs());
@@ -65,7 +65,7 @@ fn render_strip(Availability { since, watched_ms, .. }: Availability, outages: &
     }
 }
 
-fn render_outage(outage: &Outage) -> Markup {
+fn render_outage(outage: &Outage) -> Html {
     html! {
         li {
             p { b { (date_time(Some(outage.began_at))) ", " (describe(outage.lasted_ms)) @if outage.ended_at.is_none() { " so far" } } ": " (prose(&outage.cause)) }
@@ -76,7 +76,7 @@ fn render_outage(outage: &Outage) -> Markup {
 }
 
 /// A lane for each region whose canary has seen the outage: red without an answer, and green with answers.
-fn render_plot(outage: &Outage) -> Markup {
+fn render_plot(outage: &Outage) -> Html {
     let measured = outage.receipts.iter().map(|one| (&*one.from, one.last_success_at, one.first_success_at));
     let recorded = outage.receipts.is_empty().then_some(("recorded", outage.began_at, outage.ended_at));
     let lanes: Vec<(&str, Time, Option<Time>)> = measured.chain(recorded).collect();

@@ -2,7 +2,7 @@
 
 use baton_client::view::{Service, ServiceLease, ServiceSide};
 use baton_report::services::{Duty, describe_side, may_be_down};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::badge::{Badge, duty_badge};
 use crate::format::data_loss;
@@ -30,7 +30,7 @@ pub(super) fn render(service: &Service) -> Part {
 }
 
 /// The arrow from the primary to another side.
-fn render_link(side: &ServiceSide) -> Markup {
+fn render_link(side: &ServiceSide) -> Html {
     html! {
         p.arrow.broken[!side.follows] {
             @if side.follows { "replicates to" } @else if side.open.is_some() { "no replication" } @else { "spare" }
@@ -38,7 +38,7 @@ fn render_link(side: &ServiceSide) -> Markup {
     }
 }
 
-fn render_side(service: &Service, region: &str) -> Markup {
+fn render_side(service: &Service, region: &str) -> Html {
     let Some((duty, word)) = describe_side(service, region) else { return html! {} };
     let side = service.sides.iter().find(|side| side.region == region);
     let canaries = Vec::from_iter(service.canary.iter().filter(|result| result.side == region));
@@ -61,7 +61,7 @@ fn render_side(service: &Service, region: &str) -> Markup {
     }
 }
 
-fn render_facts(side: &ServiceSide) -> Markup {
+fn render_facts(side: &ServiceSide) -> Html {
     html! {
         @if let Some(host) = &side.host { dt { "Address" } dd { (host) @if let Some(port) = side.port { ":" (port) } } }
         @match side.share {
@@ -82,7 +82,7 @@ fn render_facts(side: &ServiceSide) -> Markup {
     }
 }
 
-fn render_lease(lease: &ServiceLease, region: &str) -> Markup {
+fn render_lease(lease: &ServiceLease, region: &str) -> Html {
     html! {
         @if lease.holder.as_deref() == Some(region) {
             dt { "Lease" }

@@ -188,9 +188,8 @@ pub(super) fn permanent_slot(name: &str) -> Value {
 
 /// The member with the most WAL, if the cluster has no leader. In the primary's side, one that does not run may have more.
 fn find_best(side: &Side, cluster: &Cluster) -> Option<String> {
-    let position = |member: &Member| {
-        Some(Api::of(side, member).ok()?.own().ok()?.xlog.highest()).filter(|_| member.runs())
-    };
+    let position =
+        |member: &Member| member.runs().then_some(Api::of(side, member).ok()?.own().ok()?.xlog.highest());
     let all = cluster
         .members
         .iter()

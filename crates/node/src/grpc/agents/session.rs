@@ -1,6 +1,5 @@
 //! One agent's session, after the cluster has accepted the agent.
 
-use std::convert::Infallible;
 use std::pin::pin;
 use std::sync::Arc;
 
@@ -80,7 +79,7 @@ impl Session {
     }
 
     /// Sends the agent all routes, and then their changes.
-    pub(super) fn send_routes(&self) -> impl Future<Output = Infallible> + use<> {
+    pub(super) fn send_routes(&self) -> impl Future<Output = !> + use<> {
         let (mut routes, outgoing, mut known) = (self.term.routes.subscribe(), self.outgoing.clone(), None);
         async move {
             routes.mark_changed();
@@ -95,7 +94,7 @@ impl Session {
     }
 
     /// Sends the agent the other sentinels, now and after each change.
-    pub(super) fn send_sentinels(&self) -> impl Future<Output = Infallible> + use<> {
+    pub(super) fn send_sentinels(&self) -> impl Future<Output = !> + use<> {
         let (mut sentinels, outgoing) = (self.term.sentinels.subscribe(), self.outgoing.clone());
         let agent = self.instance.agent.clone();
         async move {

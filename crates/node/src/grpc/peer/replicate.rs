@@ -57,7 +57,7 @@ fn requests(
 }
 
 fn answer(cluster: &Cluster, state: &StreamState, appended: Appended) -> Result<Frame, Status> {
-    let answer = convert::append_answer(appended.map_err(stopped)?.into());
+    let answer = convert::append_answer(appended.map_err(stopped)?);
     let leader = state.leader.get().map(String::as_str).unwrap_or_default();
     Ok(cluster.identity().frame(leader, codec::encode(&answer)))
 }

@@ -8,7 +8,6 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::future::pending;
 use std::time::Duration;
 
@@ -44,19 +43,19 @@ impl Cluster {
                 cluster.0.leader_watch.reset();
                 cluster.0.network.mute_heartbeats(false);
                 tokio::select! {
-                    never = cluster.watch_leader(current) => match never {},
+                    never = cluster.watch_leader(current) => never,
                     changed = leadership.changed() => if changed.is_err() { return },
                 }
             }
         });
     }
 
-    async fn watch_leader(&self, Leadership { term, leader, leads }: Leadership) -> Infallible {
+    async fn watch_leader(&self, Leadership { term, leader, leads }: Leadership) -> ! {
         if leads {
-            return self.fall_silent_without_quorum().await;
+            self.fall_silent_without_quorum().await;
         }
         let Some((id, member)) = leader.filter(|(id, _)| *id != self.0.config.id) else {
-            return pending().await;
+            pending::<!>().await;
         };
         tokio::select! {
             never = self.0.leader_watch.follow(&self.0.peers, &member.address) => never,
@@ -65,7 +64,7 @@ impl Cluster {
     }
 
     /// Stands for election whenever a majority agrees that the leader with this vote is lost.
-    async fn replace_when_lost(&self, leader: Vote) -> Infallible {
+    async fn replace_when_lost(&self, leader: Vote) -> ! {
         let (config, watch) = (&self.0.config, &self.0.leader_watch);
         loop {
             for _ in 0..QUICK_ROUNDS {

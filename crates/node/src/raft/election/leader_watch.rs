@@ -4,7 +4,6 @@
 //! leader on which nothing is sent, because the system resets a connection with unread data instead of closing it. A
 //! firewall that rejects packets resets connections too, so a reset shows nothing.
 
-use std::convert::Infallible;
 use std::sync::Mutex;
 use std::time::Duration;
 
@@ -79,7 +78,7 @@ impl LeaderWatch {
     }
 
     /// Collects the evidence that the process at `address` has ended.
-    pub(super) async fn follow(&self, peers: &Peers, address: &str) -> Infallible {
+    pub(super) async fn follow(&self, peers: &Peers, address: &str) -> ! {
         let connect = || peers.new_client(address, PING_INTERVAL, PING_INTERVAL).ok();
         let mut client = connect();
         loop {

@@ -3,7 +3,6 @@
 //! Raft's own setting for this acts as soon as the lease has expired. A large entry or a slow disk delays the followers'
 //! answers for that long, and must not cost the leadership.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use tokio::time::sleep;
@@ -15,7 +14,7 @@ const MIN_SILENCE: Duration = Duration::from_secs(3);
 
 impl Cluster {
     /// Runs while this member leads. If nobody else was elected during its silence, it tries again.
-    pub(super) async fn fall_silent_without_quorum(&self) -> Infallible {
+    pub(super) async fn fall_silent_without_quorum(&self) -> ! {
         let config = &self.0.config;
         let silence = MIN_SILENCE.max(Duration::from_millis(3 * config.election_ms.1));
         loop {

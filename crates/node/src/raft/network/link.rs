@@ -12,7 +12,6 @@ use baton_storage::position::Vote as VoteRecord;
 use futures::{FutureExt as _, StreamExt as _};
 use openraft::errors::{NetworkError, RPCError, Unreachable};
 use openraft::network::RPCOption;
-use openraft::raft::StreamAppendResult;
 use tonic::transport::Channel;
 use tonic::{Code, Response, Status};
 
@@ -141,26 +140,22 @@ impl Link {
     ///
     /// # Errors
     /// If it cannot be read, or denies what was acknowledged. In that case the member is not trusted any more.
-    pub(crate) fn appended(
-        &self,
-        asked: &SentAppend,
-        frame: &Frame,
-    ) -> Result<StreamAppendResult<Types>, CallError> {
-        let answer = self.read(frame)?;
-        self.check_answer(asked, &answer)?;
-        let [after, through] = [asked.after, asked.through].map(|at| at.map(convert::log_id));
-        Ok(convert::append_response(answer).into_stream_result(after, through))
+    pub(crate) fn appended(&self, asked: &SentAppend, frame: &Frame) -> Result<AppendResult, CallError> {
+        self.check_answer(asked, self.read(frame)?)
     }
 
     /// # Errors
     /// If this answer denies what was acknowledged.
-    pub(crate) fn check_answer(&self, asked: &SentAppend, answer: &AppendAnswer) -> Result<(), CallError> {
-        if !self.acknowledged.record_answer(self.id, asked, answer) {
-            return Ok(());
+    pub(crate) fn check_answer(
+        &self,
+        asked: &SentAppend,
+        answer: AppendAnswer,
+    ) -> Result<AppendResult, CallError> {
+        if self.acknowledged.record_answer(self.id, asked, &answer) {
+            self.identity.distrust(&self.target.incarnation);
+            self.check_trusted().inspect_err(|refusal| tracing::error!(member = self.id, "{refusal}"))?;
         }
-        self.identity.distrust(&self.target.incarnation);
-        let refusal = self.check_trusted();
-        refusal.inspect_err(|refusal| tracing::error!(member = self.id, "{refusal}")).map_err(CallError::from)
+        convert::append_result(answer, asked.after, asked.through).ok_or(CallError::Unasked)
     }
 
     /// How long entries may take.

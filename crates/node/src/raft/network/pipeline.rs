@@ -11,7 +11,6 @@ use futures::stream::{self, BoxStream, Fuse};
 use futures::{StreamExt as _, TryFutureExt as _};
 use openraft::errors::RPCError;
 use openraft::network::{RPCOption, stream_append_sequential};
-use openraft::raft::StreamAppendResult;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, Sleep, sleep_until};
 use tonic::{Code, Status};
@@ -30,14 +29,10 @@ use crate::raft::types::*;
 const COMMIT_DELAY: Duration = Duration::from_millis(2);
 
 type Requests = BoxStream<'static, AppendRequest>;
-type AppendResult = Result<StreamAppendResult<Types>, RPCError<Types>>;
+type Answer = Result<AppendResult, RPCError<Types>>;
 
 /// Sends Raft's requests, and returns the results in order.
-pub(crate) fn replicate<'s>(
-    link: &'s mut Link,
-    input: Requests,
-    option: RPCOption,
-) -> BoxStream<'s, AppendResult> {
+pub(crate) fn replicate<'s>(link: &'s mut Link, input: Requests, option: RPCOption) -> BoxStream<'s, Answer> {
     let pipeline = Transport::Stream(Box::new(Pipeline::new(link, input, option)));
     Box::pin(stream::unfold(Some(pipeline), |way| async { way?.next().await }))
 }
@@ -46,11 +41,11 @@ pub(crate) fn replicate<'s>(
 enum Transport<'s> {
     Stream(Box<Pipeline<'s>>),
     /// To an older member: one call after the other.
-    Calls(BoxStream<'s, AppendResult>),
+    Calls(BoxStream<'s, Answer>),
 }
 
 impl<'s> Transport<'s> {
-    async fn next(self) -> Option<(AppendResult, Option<Self>)> {
+    async fn next(self) -> Option<(Answer, Option<Self>)> {
         let mut pipeline = match self {
             Self::Stream(pipeline) => pipeline,
             Self::Calls(mut appended) => return Some((appended.next().await?, Some(Self::Calls(appended)))),
@@ -71,9 +66,9 @@ impl<'s> Transport<'s> {
 /// The progress of a pipeline.
 enum Progress {
     /// An answer; the pipeline continues.
-    Answer(StreamAppendResult<Types>),
+    Answer(AppendResult),
     /// The last answer, or why there is none.
-    Ends(Result<StreamAppendResult<Types>, CallError>),
+    Ends(Result<AppendResult, CallError>),
     /// Everything was answered, and there is no more.
     Finished,
     /// The member does not support the stream, and this message still has to be sent.
@@ -274,10 +269,7 @@ impl<'s> Pipeline<'s> {
         Err(Progress::Ends(Err(status.into())))
     }
 
-    async fn send_sequentially(
-        self,
-        first: AppendRequest,
-    ) -> Result<BoxStream<'s, AppendResult>, RPCError<Types>> {
+    async fn send_sequentially(self, first: AppendRequest) -> Result<BoxStream<'s, Answer>, RPCError<Types>> {
         let held = self.held.map(|(commit, _)| commit);
         let requests = stream::iter([first]).chain(stream::iter(held)).chain(self.input);
         stream_append_sequential(self.link, requests, self.option).await

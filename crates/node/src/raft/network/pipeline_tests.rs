@@ -9,7 +9,7 @@ use std::time::Duration;
 use baton_storage::hard_state::Identity;
 use baton_storage::position::{Position, Vote as VoteRecord};
 use openraft::RaftNetworkFactory as _;
-use openraft::raft::StreamAppendError;
+use openraft::raft::AppendError;
 use tokio::sync::mpsc;
 
 use super::*;
@@ -44,7 +44,7 @@ fn commits(through: u64) -> AppendRequest {
 struct Leader {
     identity: Arc<MemberIdentity>,
     requests: mpsc::UnboundedSender<AppendRequest>,
-    told: mpsc::UnboundedReceiver<AppendResult>,
+    told: mpsc::UnboundedReceiver<super::Answer>,
     session: tokio::task::JoinHandle<Link>,
 }
 
@@ -176,7 +176,7 @@ async fn a_conflict_ends_the_pipeline_and_later_appends_are_sent_again() {
     stream.says(AppendAnswer::Conflict);
     stream.says(AppendAnswer::Conflict);
     let told = leader.told.recv().await.unwrap().unwrap();
-    assert_eq!(told, Err(StreamAppendError::Conflict(convert::log_id(at(8).unwrap()))));
+    assert_eq!(told, Err(AppendError::Conflict { log_id: convert::log_id(at(8).unwrap()), hint: None }));
     assert!(leader.told.recv().await.is_none());
     assert!(stream.is_let_go().await);
 

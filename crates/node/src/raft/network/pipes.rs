@@ -1,6 +1,5 @@
 //! Connects to a member's gRPC service in the same process, over pipes in memory. For tests.
 
-use std::convert::Infallible;
 use std::future::{Ready, ready};
 use std::io;
 
@@ -24,7 +23,7 @@ impl Pipes {
     /// Serves `door` as long as the runtime runs.
     pub(crate) fn to<P: Peer>(door: PeerServer<P>) -> Self {
         let (pipes, connections) = mpsc::unbounded_channel();
-        let connections = UnboundedReceiverStream::new(connections).map(Ok::<_, Infallible>);
+        let connections = UnboundedReceiverStream::new(connections).map(Ok::<_, !>);
         tokio::spawn(Server::builder().add_service(door).serve_with_incoming(connections));
         Self(pipes)
     }

@@ -9,7 +9,7 @@ use baton_storage::position::{Position, Vote as VoteRecord};
 use openraft::EntryPayload;
 use openraft::entry::RaftEntry;
 use openraft::raft::{
-    AppendEntriesResponse, TransferLeaderError, TransferLeaderRequest, TransferLeaderResponse, VoteRequest,
+    AppendError, TransferLeaderError, TransferLeaderRequest, TransferLeaderResponse, VoteRequest,
     VoteResponse,
 };
 use openraft::vote::leader_id_std::{CommittedLeaderId, LeaderId};
@@ -104,36 +104,38 @@ pub(crate) fn append_request(record: Append) -> Result<AppendRequest, codec::Err
     })
 }
 
-pub(crate) fn append_answer(response: AppendEntriesResponse<Types>) -> AppendAnswer {
-    match response {
-        AppendEntriesResponse::Success => AppendAnswer::Taken,
-        AppendEntriesResponse::PartialSuccess(at) => AppendAnswer::TakenUpTo(at.map(position)),
-        AppendEntriesResponse::Conflict => AppendAnswer::Conflict,
-        AppendEntriesResponse::HigherVote(vote) => AppendAnswer::Newer(vote_record(&vote)),
+pub(crate) fn append_answer(result: AppendResult) -> AppendAnswer {
+    match result {
+        Ok(_) => AppendAnswer::Taken,
+        Err(AppendError::Conflict { .. }) => AppendAnswer::Conflict,
+        Err(AppendError::HigherVote(vote)) => AppendAnswer::Newer(vote_record(&vote)),
     }
 }
 
-pub(crate) fn append_response(answer: AppendAnswer) -> AppendEntriesResponse<Types> {
-    match answer {
-        AppendAnswer::Taken => AppendEntriesResponse::Success,
-        AppendAnswer::TakenUpTo(at) => AppendEntriesResponse::PartialSuccess(at.map(log_id)),
-        AppendAnswer::Conflict => AppendEntriesResponse::Conflict,
-        AppendAnswer::Newer(record) => AppendEntriesResponse::HigherVote(vote(record)),
-    }
+/// The answer to the entries between two positions. `None` for a conflict with the beginning of the log, which cannot be.
+pub(crate) fn append_result(
+    answer: AppendAnswer,
+    after: Option<Position>,
+    through: Option<Position>,
+) -> Option<AppendResult> {
+    Some(match answer {
+        AppendAnswer::Taken => Ok(through.map(log_id)),
+        AppendAnswer::TakenUpTo(at) => Ok(at.map(log_id)),
+        AppendAnswer::Conflict => Err(AppendError::Conflict { log_id: log_id(after?), hint: None }),
+        AppendAnswer::Newer(record) => Err(AppendError::HigherVote(vote(record))),
+    })
 }
 
 pub(crate) fn vote_request_record(request: &VoteRequest<Types>) -> VoteRequestRecord {
     VoteRequestRecord {
         vote: vote_record(&request.vote),
         last: request.last_log_id.map(position),
-        transfer: request.leadership_transfer,
+        transfer: request.leadership_transfer_from.is_some(),
     }
 }
 
 pub(crate) fn vote_request(record: VoteRequestRecord) -> VoteRequest<Types> {
-    let mut request = VoteRequest::new(vote(record.vote), record.last.map(log_id));
-    request.leadership_transfer = record.transfer;
-    request
+    VoteRequest::new(vote(record.vote), record.last.map(log_id))
 }
 
 pub(crate) fn vote_answer(response: VoteResponse<Types>) -> VoteAnswer {

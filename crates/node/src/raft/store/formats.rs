@@ -1,4 +1,4 @@
-//! Every record that Raft puts on disk or on the wire, as types of our own: openraft's types change from one alpha to
+//! Every record that Raft puts on disk or on the wire, as types of our own: openraft's types change from one version to
 //! the next, these do not. A shape that was ever written never changes. A new shape gets a new version, and the old one
 //! stays readable.
 

@@ -15,11 +15,10 @@ use super::convert;
 use super::formats::{SnapshotHead, SnapshotState};
 use crate::locks::lock;
 use crate::raft::archive::RunArchive;
-use crate::raft::types::{Member, SnapshotMeta, Types};
+use crate::raft::types::{SnapshotMeta, Types};
 
 /// A complete snapshot in openraft's type.
-pub(crate) type RaftSnapshot =
-    openraft::storage::Snapshot<openraft::alias::CommittedLeaderIdOf<Types>, u64, Member, SnapshotBytes>;
+pub(crate) type RaftSnapshot = openraft::alias::SnapshotOf<Types, SnapshotBytes>;
 
 /// The bytes of a snapshot in an open file, which stays readable after a newer snapshot replaces it.
 #[derive(Debug, Clone)]
