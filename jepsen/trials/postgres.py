@@ -6,7 +6,7 @@ from pathlib import Path
 
 from lab.certificates import AUTHORITY, issue
 from lab.client import Client
-from lab.postgres import AS_POSTGRES, BIN, NEEDS, NEWEST_BIN, OLDEST_BIN, Postgres, make_folder, managed_spec
+from lab.postgres import AS_POSTGRES, BIN, NEEDS, NEWEST_BIN, OLDEST_BIN, TABLE, Postgres, make_folder, managed_spec
 from lab.system import attempt, run, wait_for
 from lab.world import ADDRESS, ROOT, frozen, inside
 from trials.clients import await_canaries, running
@@ -276,7 +276,36 @@ def require_classes(programs: Path) -> None:
     require_classed("postgres", names)
 
 
+def take_over_with_half_a_segment(programs: Path, is_stopped: bool) -> None:
+    """The new primary is lost while the other replica receives the first segment of its timeline."""
+    east = Postgres("east", programs=programs).create()
+    east.sql(TABLE)
+    west, north = (Postgres(region, programs=programs).copy(east.login()) for region in ("west", "north"))
+    wait_for("both replicas", lambda: east.count_copies(False) == 2)
+    east.write_bulk(1)
+    east.sql("INSERT INTO writes VALUES ('last')")
+    east.control("stop")
+    north.control("promote")
+    segment = north.sql("SELECT pg_walfile_name(pg_current_wal_lsn())")
+    north.stop()
+    run(*AS_POSTGRES, "cp", north.data / "pg_wal" / segment, west.data / "pg_wal")
+    for size in ("64K", "16M"):
+        run("truncate", "--size", size, west.data / "pg_wal" / segment)
+    run(*AS_POSTGRES, "cp", north.data / "pg_wal/00000002.history", west.data / "pg_wal")
+    wait_for("the new timeline", lambda: "new target timeline is 2" in west.log.read_text())
+    if is_stopped:
+        west.stop()
+    values = {"DATA": west.data, "BIN": programs, "HOST": west.host, "PORT": west.port}
+    variables = ["BATON_OUTPUT=/dev/null", *(f"BATON_PARAM_{key}={value}" for key, value in values.items())]
+    for verb in ("start", "promote") if is_stopped else ("promote",):
+        run(*inside("west"), "env", *variables, "timeout", "60", "baton", "driver", "postgres", verb)
+    assert not west.is_standby() and west.rows() == {"last"}
+
+
 alone = Group("postgres", NEEDS, lambda world, programs: programs)
 alone.add("settings", require_classes, BIN, suite=Suite.CI)
 alone.add("settings-of-the-newest", require_classes, NEWEST_BIN, needs=NEWEST)
+alone.add("half-a-segment", lambda programs: take_over_with_half_a_segment(programs, False), BIN, suite=Suite.CI)
+alone.add("half-a-segment-and-stopped", lambda programs: take_over_with_half_a_segment(programs, True), BIN)
+alone.add("half-a-segment-of-the-newest", lambda programs: take_over_with_half_a_segment(programs, False), NEWEST_BIN, needs=NEWEST)
 group.trials |= alone.trials

@@ -12,6 +12,7 @@
 //! | Would a copy serve the clients of its primary? | `compare`, `access` |
 //! | How does a side become a copy? | `follow`, and its folder; `login` chooses how it replicates |
 //! | What has Baton replaced? What ends after a killed verb? | `replaced`, `leftovers` |
+//! | What if a copy has only begun to receive a new timeline? | `fork` |
 //! | What differs under Patroni? | `patroni` |
 //! | What do the other verbs do? | the files with their names |
 
@@ -25,6 +26,7 @@ mod examine;
 mod export;
 mod findings;
 mod follow;
+mod fork;
 mod history;
 mod import;
 mod launcher;

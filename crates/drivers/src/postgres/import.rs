@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::control::State;
 use super::export::Branch;
+use super::fork;
 use super::history::{History, format_lsn};
 use super::launcher::Launcher;
 use super::leftovers::SEGMENT_PREFIX;
@@ -46,6 +47,7 @@ impl Imported {
 pub(super) fn import(side: &Side, transfer: &Transfer) -> Result<()> {
     let _lock = try_lock(&side.data)?;
     hide_archived_log(side)?;
+    fork::complete(side);
     let (mut own, config) = (Stored::read(side)?, Launcher::without_systemd(side)?.config()?);
     if own.control.state != State::Recovering
         || !side.file(STANDBY_SIGNAL).exists()
@@ -183,7 +185,7 @@ fn mark_archived(log: &Log, range: Range<u64>) -> Result<()> {
     })
 }
 
-fn write_segment(log: &Log, position: u64, bytes: &[u8]) -> Result<()> {
+pub(super) fn write_segment(log: &Log, position: u64, bytes: &[u8]) -> Result<()> {
     let path = log.path(position);
     let write = || {
         // The server takes a short file for a damaged one, and may create this one at the same time.

@@ -8,6 +8,7 @@ use anyhow::{Context, Error, Result, anyhow};
 use rustix::process::Signal;
 
 use super::config::{AutoConf, Config};
+use super::fork;
 use super::history::History;
 use super::replay::{NO_DELAY, ONLY_HISTORIES};
 use super::server::Phase;
@@ -130,6 +131,7 @@ impl<'a> Launcher<'a> {
     /// A standby heads for the newest timeline in its archive. If that is the one of a test restore, the standby gets this one, or its own.
     pub(super) fn start(&self, timeline: Option<u32>, mut watch: impl FnMut() -> Result<()>) -> Result<()> {
         let side = self.side;
+        fork::complete(side);
         let knows_foreign = timeline.is_some() && History::known_timelines(side)?.last().copied() > timeline;
         if !knows_foreign {
             let started = self.start_as_it_is(&mut watch);

@@ -7,11 +7,11 @@ use rustix::process::Signal;
 
 use super::control::{Control, State, low_limit};
 use super::launcher::Launcher;
-use super::replay;
 use super::session::Session;
 use super::side::{STANDBY_SIGNAL, Side};
 use super::slots::{self, AWAITED_SLOTS, copy_name};
 use super::synchronous::STANDBY_NAMES;
+use super::{fork, replay};
 use crate::exit::{refusal, refuse, shortfall};
 use crate::fields::Fields;
 use crate::host::process::Process;
@@ -44,6 +44,7 @@ pub(super) fn promote(side: &Side) -> Result<()> {
 }
 
 fn prepare_and_promote(side: &Side, progress: &mut Progress) -> Result<()> {
+    fork::complete(side);
     // A server without a free connection is promoted all the same.
     let session = Session::local(side)?.inspect_err(|error| eprintln!("warning: {error}")).ok();
     if let Some(session) = &session {

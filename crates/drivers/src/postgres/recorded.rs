@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use super::control::{Control, State};
 use super::export::write_log;
 use super::findings::{self, Server};
+use super::fork::complete_with;
 use super::history::{History, format_lsn, parse_lsn};
 use super::import::extend_log;
 use super::replay::goal;
@@ -348,5 +349,24 @@ fn a_copy_gets_the_valid_log_that_continues_its_own() {
         assert_eq!(play(None), (Some((last, true)), Some(last)));
         copy.damage(first - 8);
         assert_eq!(play(None).1, None, "the logs differ");
+    }
+}
+
+#[test]
+fn a_partly_received_segment_of_a_new_timeline_is_completed_only_from_a_whole_one() {
+    for (received, is_whole) in [(0, true), (100, true), (100, false)] {
+        let server = Recorded::of(VERSIONS[0]);
+        let (control, fork) = (server.control(), server.stored().end.unwrap());
+        fs::write(server.side.file(&History::file(2)), format!("1 {}", format_lsn(fork))).unwrap();
+        server.add_segment(2, 0);
+        let file = server.segment(2, 0);
+        file.set_len(received).and(file.set_len(SEGMENT_BYTES)).unwrap();
+        if !is_whole {
+            server.damage(control.checkpoint + 30);
+        }
+        complete_with(&server.side, &control).unwrap();
+        let Stored { log, end, .. } = server.stored();
+        assert_eq!((log.history.timeline, end), (2, is_whole.then_some(fork)), "{received} bytes");
+        assert_eq!(log.has_page(fork - fork % log.page_bytes).unwrap(), is_whole);
     }
 }

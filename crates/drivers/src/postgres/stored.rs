@@ -36,6 +36,17 @@ pub(super) fn damage_marker(side: &Side, end: u64) -> PathBuf {
 
 /// The log of a server that has reached at least this timeline. A later one counts only if the server has log of it.
 pub(super) fn find_log(side: &Side, timeline: u32, segment_bytes: u64, page_bytes: u64) -> Result<Log> {
+    follow_timelines(side, timeline, segment_bytes, page_bytes, |_, _| Ok(()))
+}
+
+/// The same. `prepare` gets the log so far and each timeline that continues it.
+pub(super) fn follow_timelines(
+    side: &Side,
+    timeline: u32,
+    segment_bytes: u64,
+    page_bytes: u64,
+    prepare: impl Fn(&Log, &Log) -> Result<()>,
+) -> Result<Log> {
     let log = |timeline: u32| {
         anyhow::Ok(Log {
             directory: side.file("pg_wal"),
@@ -47,9 +58,11 @@ pub(super) fn find_log(side: &Side, timeline: u32, segment_bytes: u64, page_byte
     let mut own = log(timeline)?;
     for later in History::known_timelines(side)?.into_iter().filter(|later| *later > timeline) {
         let later = log(later)?;
-        let has_begun = later.has_segment(later.history.beginning())?;
-        if later.history.continues(&own.history) && has_begun {
-            own = later;
+        if later.history.continues(&own.history) {
+            prepare(&own, &later)?;
+            if later.has_segment(later.history.beginning())? {
+                own = later;
+            }
         }
     }
     Ok(own)
