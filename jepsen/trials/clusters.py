@@ -12,9 +12,10 @@ from lab.client import Client, find_late, find_lost, span_s
 from lab.cluster import ENDED
 from lab.clusters import API_LOGIN, CURRENT, DEBIAN, NEEDS, OTHER, Clusters, Setup, region_of
 from lab.pooler import PgBench, PgBouncer
-from lab.postgres import AS_POSTGRES, make_folder
+from lab.postgres import AS_POSTGRES, Postgres, make_folder
 from lab.system import Json, attempt, run, wait_for
 from lab.world import ADDRESS, REGIONS, ROOT, frozen, inside, write_file
+from trials.postgres import send_half_a_segment
 from trials.trial import Group, Suite
 
 FAR = Setup(is_far=True)
@@ -216,6 +217,25 @@ def stale_standby_leader(shop: Clusters) -> None:
     shop.cluster.baton("service", "set", "shop", "east", "inactive", "--reason", "it is off")
     shop.cluster.retry("service", "move", "shop", "--to", "west", "--accept-loss", "--yes", "--wait")
     assert rows <= shop.servers["west-b"].rows()
+
+
+@trial(Setup(members=(1, 1)))
+def half_a_segment(shop: Clusters) -> None:
+    """East is lost just after an election, while west receives the first segment of the new timeline."""
+    shop.manage(failover="ask")
+    east, west = shop.servers["east-a"], shop.servers["west-a"]
+    elected = Postgres("north").copy(east.login(), "listen_addresses='*'\nunix_socket_directories=''")
+    east.write_bulk(1)
+    east.sql("INSERT INTO writes VALUES ('last')")
+    wait_for("the row", lambda: west.rows() == elected.rows() == {"last"})
+    shop.world.power_off("east")
+    shop.world.kill("patroni", "east-a")
+    east.control("stop")
+    send_half_a_segment(elected, west, ROOT / "patroni-west-a.log")
+    shop.world.power_off("east-a")
+    shop.cluster.retry("service", "set", "shop", "east", "inactive", "--reason", "it is off")
+    shop.cluster.retry("service", "move", "shop", "--to", "west", "--accept-loss", "--yes", "--wait")
+    assert not west.is_standby() and west.rows() == {"last"}
 
 
 @trial()

@@ -276,6 +276,18 @@ def require_classes(programs: Path) -> None:
     require_classed("postgres", names)
 
 
+def send_half_a_segment(successor: Postgres, replica: Postgres, log: Path) -> None:
+    """Promotes one replica, and stops it when the other has only the beginning of its first segment."""
+    successor.control("promote")
+    segment = successor.sql("SELECT pg_walfile_name(pg_current_wal_lsn())")
+    successor.stop()
+    run(*AS_POSTGRES, "cp", successor.data / "pg_wal" / segment, replica.data / "pg_wal")
+    for size in ("64K", "16M"):
+        run("truncate", "--size", size, replica.data / "pg_wal" / segment)
+    run(*AS_POSTGRES, "cp", successor.data / "pg_wal/00000002.history", replica.data / "pg_wal")
+    wait_for("the new timeline", lambda: "new target timeline is 2" in log.read_text())
+
+
 def take_over_with_half_a_segment(programs: Path, is_stopped: bool) -> None:
     """The new primary is lost while the other replica receives the first segment of its timeline."""
     east = Postgres("east", programs=programs).create()
@@ -285,14 +297,7 @@ def take_over_with_half_a_segment(programs: Path, is_stopped: bool) -> None:
     east.write_bulk(1)
     east.sql("INSERT INTO writes VALUES ('last')")
     east.control("stop")
-    north.control("promote")
-    segment = north.sql("SELECT pg_walfile_name(pg_current_wal_lsn())")
-    north.stop()
-    run(*AS_POSTGRES, "cp", north.data / "pg_wal" / segment, west.data / "pg_wal")
-    for size in ("64K", "16M"):
-        run("truncate", "--size", size, west.data / "pg_wal" / segment)
-    run(*AS_POSTGRES, "cp", north.data / "pg_wal/00000002.history", west.data / "pg_wal")
-    wait_for("the new timeline", lambda: "new target timeline is 2" in west.log.read_text())
+    send_half_a_segment(north, west, west.log)
     if is_stopped:
         west.stop()
     values = {"DATA": west.data, "BIN": programs, "HOST": west.host, "PORT": west.port}

@@ -11,6 +11,7 @@ use super::examine::is_same_host;
 use super::hold::{FORMER_SLOT, end_hold, permanent_slot, require_willing, slots_of};
 use crate::exit::{refusal, refuse, shortfall};
 use crate::pgbouncer::renew_logins;
+use crate::postgres::fork;
 use crate::postgres::history::format_lsn;
 use crate::postgres::session::Session;
 use crate::postgres::side::Side;
@@ -26,6 +27,8 @@ const NEWEST_HISTORY: &str = r"coalesce((SELECT name || pg_read_file('pg_wal/' |
 
 pub(super) fn promote(side: &Side) -> Result<()> {
     let not_begun = |error: anyhow::Error| refusal(format!("{error:#}"));
+    // Baton runs this verb on the leader, if that has an agent.
+    fork::complete(side);
     let cluster = Api::local(side)?.cluster().map_err(not_begun)?;
     let Some(leader) = cluster.leader() else {
         refuse!("the cluster has no leader; check Patroni and its etcd")
