@@ -166,6 +166,18 @@ def stuck_promotion(shop: Shop) -> None:
 
 
 @group.trial(REWINDS)
+def stuck_promotion_of_the_only_replica(shop: Shop) -> None:
+    """The old primary boots while the replay of its successor is frozen, and serves again."""
+    shop.manage()
+    shop.cluster.lead_from("north")
+    with frozen(shop.west.process("startup")):
+        shop.world.power_off("east")
+        shop.await_page("has made no progress in west")
+        shop.boot("east")
+        wait_for("writes in east", lambda: shop.client.side() == "east")
+
+
+@group.trial(REWINDS)
 def started_during_its_rebuild(shop: Shop) -> None:
     """A supervisor starts the old primary whenever that is incomplete."""
     shop.manage()

@@ -140,7 +140,8 @@ impl<'a> Facts<'a> {
     /// Whether the primary has had its chance: a minute, one start that failed, or three crashes in ten minutes.
     pub(crate) fn is_restart_budget_spent(&self) -> bool {
         let primary = self.primary;
-        if self.is_overdue() || self.condition.is_hopeless() || self.has_lost_data() {
+        let is_overdue = self.is_overdue() && !self.has_outlived_failover();
+        if is_overdue || self.condition.is_hopeless() || self.has_lost_data() {
             return true;
         }
         let is_coming_up = self.is_busy(primary, Job::Start)

@@ -73,10 +73,11 @@ fn move_to(side: &str) -> Verdict<'_> {
     Verdict::act(Order::Run(Job::Move, side.into()), Why::Takeover(Takeover::Possible(side)))
 }
 
-/// `status` then shows whether the side was promoted. If it was not, the row `fail over` prefers the other copy.
+/// `status` then shows whether the side was promoted. If it was not, the former primary or another copy takes its place.
 pub(super) fn end_promotion<'a>(facts: &Facts<'a>) -> Verdict<'a> {
-    let Some((run, _)) = facts.state.managed_move(facts.service.name) else { return Pass };
-    let has_other = || facts.others().any(|region| facts.service.could_step_in(region));
+    let Some((run, task)) = facts.state.managed_move(facts.service.name) else { return Pass };
+    let has_other =
+        || facts.has_returned(task) || facts.others().any(|region| facts.service.could_step_in(region));
     if facts.is_promotion_stuck() && facts.service.file.is_automatic && has_other() {
         Verdict::act(Order::Cancel(run.into()), Why::Moving(run))
     } else {
