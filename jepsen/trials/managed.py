@@ -287,6 +287,26 @@ def promoted_beside_a_dead_agent(shop: Shop) -> None:
 
 
 @group.trial(REWINDS)
+def promoted_in_a_pause(shop: Shop) -> None:
+    """The lease of east cannot run out, and its keeper would be opened again after the boot."""
+    shop.manage()
+    shop.cluster.lead_from("north")
+    shop.cluster.baton("service", "pause", "shop")
+    with shop.client.turn:
+        shop.client.await_rows(shop.west)
+        shop.world.power_off("east")
+        shop.west.control("promote")
+        shop.await_page("Baton opens no side until you choose")
+    shop.boot("east")
+    shop.east.control("start")
+    wait_for("the fenced primary", lambda: "east is fenced" in shop.cluster.baton("service", "show", "shop"))
+    assert not shop.client.side()
+    shop.cluster.retry("service", "move", "shop", "--to", "west", "--accept-loss", "--yes", "--wait")
+    shop.cluster.baton("service", "resume", "shop")
+    shop.swap()
+
+
+@group.trial(REWINDS)
 def promoted_long_before_the_primary_crashes(shop: Shop) -> None:
     """East has served since, so Baton starts it again without a person."""
     shop.manage()

@@ -129,6 +129,14 @@ impl<'a> Facts<'a> {
         self.later_primaries().next()
     }
 
+    /// The first such side that has shown more than another lineage. During a pause, that alone may come from an upgrade.
+    pub(crate) fn proven_later_primary(&self) -> Option<&'a str> {
+        self.later_primaries().find(|region| {
+            let side = self.side(region);
+            side.promoted_ms.is_some() || !side.has_own_commits() || self.is(region, Role::Primary)
+        })
+    }
+
     /// Whether the primary runs, and lacks data that it had.
     pub(crate) fn has_lost_data(&self) -> bool {
         self.has_data()

@@ -136,7 +136,9 @@ fn of_servers<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
 }
 
 fn of_pause(facts: &Facts<'_>, Pause { operator, reason, .. }: &Pause) -> Vec<Concern> {
-    let (name, primary, mut all) = (facts.service.name, facts.primary, Vec::new());
+    let (name, primary) = (facts.service.name, facts.primary);
+    let choice = facts.proven_later_primary().and_then(|other| outage(facts, Why::LaterPrimary(other)));
+    let mut all = Vec::from_iter(choice);
     if facts.service.replaced_primary().is_some() {
         let back = Next::AcceptLoss(name, facts.service.likely_successor(|_| false).unwrap_or("REGION"));
         let text = format!(
@@ -286,7 +288,8 @@ fn own_commits(facts: &Facts<'_>, region: &str) -> Option<Concern> {
     let (name, primary) = (facts.service.name, facts.primary);
     if !facts.side(region).has_own_commits()
         || facts.service.file.is_watched
-        || facts.later_primaries().any(|later| later == region) && facts.service.record.pause.is_none()
+        || facts.later_primaries().any(|later| later == region)
+            && (facts.service.record.pause.is_none() || facts.proven_later_primary().is_some())
     {
         return None;
     }

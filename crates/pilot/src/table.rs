@@ -109,17 +109,14 @@ pub(crate) fn hold(Facts { state, service, .. }: &Facts<'_>) -> Option<Why<'stat
     }
 }
 
-/// A pause leaves a failover that has begun, and the closing of a second primary. `automation off` also leaves all but runs.
-fn passes_hold(
-    Facts { state, service, primary, .. }: &Facts<'_>,
-    order: &Order,
-    is_of_service: bool,
-) -> bool {
+/// A pause leaves a failover that has begun, and the closing of either of two primaries. `automation off` also leaves all but runs.
+fn passes_hold(facts: &Facts<'_>, order: &Order, is_of_service: bool) -> bool {
+    let Facts { state, service, primary, .. } = facts;
     match order {
         Order::Clear(_) => true,
         _ if service.is_being_deleted() || state.reconciliation.unconfirmed.is_some() => false,
         _ if is_of_service && state.continues_failover(service.name, order) => true,
-        Order::Close(region) if region != primary => true,
+        Order::Close(region) if region != primary || facts.proven_later_primary().is_some() => true,
         _ => service.record.pause.is_none() && !order.starts_run(),
     }
 }

@@ -195,6 +195,33 @@ fn a_promotion_that_stands_still_pages_with_its_reason_and_goes_on_without_anoth
 }
 
 #[test]
+fn a_promotion_that_stands_still_gives_way_to_the_old_primary_whenever_that_returns() {
+    for setting in [Setting::Database, Setting::Synchronous, Setting::WithCanary] {
+        for (loss, away_ms) in
+            [(PowerOff(0), 15_000), (PowerOff(0), 300_000), (Cut(0), 15_000), (Cut(0), 300_000)]
+        {
+            let story = [(StickPromotion(1), 0), (loss, away_ms), (Repair(0), 40_000)];
+            for mut world in play(since::SUCCESSION, setting, &story) {
+                assert!(world.commits(0), "{setting:?} {story:?}");
+                world.judge_progress();
+                assert_eq!((world.ledger.lost_ms, world.ledger.harm), (0, None));
+            }
+        }
+    }
+}
+
+#[test]
+fn a_pause_does_not_reopen_a_primary_that_somebody_else_has_replaced() {
+    let story = [(Pause, 4000), (PowerOff(0), 6000), (PromoteByHand(1), 15_000), (Repair(0), 20_000)];
+    for setting in [Setting::Database, Setting::Guarded, Setting::Three] {
+        for world in play(since::SUCCESSION, setting, &story) {
+            assert!(!world.hosts[0].keeper.is_open(world.now_ms), "{setting:?}");
+            assert!(world.decisions[0].question.as_ref().unwrap().text.contains("until you choose"));
+        }
+    }
+}
+
+#[test]
 fn a_copy_may_take_any_time_while_it_gets_on() {
     let mut world = World::new(Setting::Database, &ROWS);
     let attempt = |world: &World| {
