@@ -278,7 +278,7 @@ def a_lost_journal_needs_a_person(pair: Pair) -> None:
     pair.await_master("west")
 
 
-def start_copy(pair: Pair, side: str, name: str, is_clone: bool) -> None:
+def start_copy(pair: Pair, side: str, name: str, is_clone: bool, *flags: str) -> None:
     """A copy without the record of its origin is like a cloned disk."""
     pair.world.add("south")
     run("cp", "-a", ROOT / f"keeper-{side}", ROOT / name)
@@ -286,7 +286,7 @@ def start_copy(pair: Pair, side: str, name: str, is_clone: bool) -> None:
         (ROOT / name / "cache.origin").unlink()
     words = [word.replace(ADDRESS[side], ADDRESS["south"]) for word in pair.world.commands["keeper", side]]
     words[words.index("--data-dir") + 1] = str(ROOT / name)
-    pair.world.spawn(name, "south", *words)
+    pair.world.spawn(name, "south", *words, *flags)
 
 
 def await_log(name: str, text: str) -> None:
@@ -329,6 +329,41 @@ def a_clone_stays_closed_while_its_original_reaches_only_the_other_keeper(pair: 
     nft("south", "delete table inet baton-lease-cache.west")
     for region in REGIONS:
         pair.world.unblock(region)
+
+
+def a_disk_in_another_machine_stays_closed(pair: Pair) -> None:
+    """No keeper answers it, so only the network cards tell it from a reboot."""
+    command = pair.world.commands["keeper", "west"]
+    for address, is_another in (("a", False), ("b", True)):
+        for name, text in (("device", ""), ("addr_assign_type", "0"), ("address", address)):
+            write_file(f"cards-{address}/eth0/{name}", text)
+        pair.forget_rules("west")
+        if not is_another:
+            (ROOT / "keeper-west/cache.origin").unlink()
+            run("cp", "-a", ROOT / "keeper-west/cache.lease", ROOT / "original.lease")
+        pair.world.spawn("keeper", "west", "sh", "-c", 'mount --bind "$0" /sys/class/net && exec "$@"', ROOT / f"cards-{address}", *command)
+        wait_for("an answer", lambda: 'baton_keeper_sources{service="cache"} 0' not in metrics("west"))
+        assert write("west") == ("closed" if is_another else "written")
+    await_log("keeper-west", "other network cards")
+    pair.forget_rules("west")
+    run("mv", ROOT / "original.lease", ROOT / "keeper-west/cache.lease")
+    pair.world.spawn("keeper", "west", *command)
+    pair.await_master("west")
+
+
+def an_original_stays_closed_after_its_clone_was_opened(pair: Pair) -> None:
+    """The clone has the same address in its flags, so the permit does not tell them apart."""
+    pair.world.cut("east")
+    start_copy(pair, "east", "double", True, "--advertise", f"{ADDRESS['east']}:7005")
+    wait_for("the open clone", lambda: 'baton_keeper_open{service="cache"} 1' in metrics("south"))
+    pair.world.heal("east")
+    await_log("keeper-east", "another keeper runs with the same journal")
+    assert write("east") == "closed"
+    pair.world.kill("double", "south")
+    nft("south", "delete table inet baton-lease-cache.east")
+    pair.cluster.await_problem("cache", "new journal")
+    pair.cluster.json("service", "set", "cache", "east", "inactive", "--reason", "its clone is gone")
+    pair.await_master("west")
 
 
 def a_keeper_gives_way_to_the_clone_that_has_replaced_it(pair: Pair) -> None:
@@ -425,6 +460,8 @@ CHAPTERS: list[Callable[[Pair], None]] = [
     a_copied_journal_is_another_keeper,
     a_clone_that_cannot_reach_its_original_stays_closed,
     a_clone_stays_closed_while_its_original_reaches_only_the_other_keeper,
+    a_disk_in_another_machine_stays_closed,
+    an_original_stays_closed_after_its_clone_was_opened,
     a_keeper_gives_way_to_the_clone_that_has_replaced_it,
     a_keeper_stays_the_same_at_a_new_address,
     a_lease_can_be_removed,

@@ -146,13 +146,13 @@ pub struct Report {
     /// A person is stopping the keeper, so no timed permit should depend on it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_leaving: bool,
-    /// A random number of the keeper's process. Nothing else tells a cloned host from its original.
+    /// When the keeper's process started, in nanoseconds of its host's clock. It tells a cloned host from its original.
     #[serde(default)]
     pub process: u64,
     /// Its side has been closed since that process started, as after a boot.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_new: bool,
-    /// The journal and the process of each other keeper that it has just answered.
+    /// The journal and the process of each other keeper that it has just answered, unless that one is new.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub answered: Vec<(String, u64)>,
 }
@@ -168,26 +168,30 @@ pub enum Doubt {
 }
 
 impl Report {
-    /// Whether it may come from a clone. `heard` are the source's last reports of the same lease, each with its age.
+    /// Whether it may come from a clone, or from an original whose clone has been opened in its absence.
+    /// `heard` are the source's last reports of the same lease, each with its age.
     pub fn doubt(&self, heard: &[(u64, &Report)], listened_ms: u64) -> Option<Doubt> {
         let own = &self.status.keeper;
-        let is_twin =
-            |(journal, process): &(String, u64)| *journal == own.journal && *process != self.process;
-        // The original may reach only the other keepers, and they renew its lease.
-        let shows_twin = |other: &Report| is_twin(&other.sender()) || other.answered.iter().any(is_twin);
-        if !self.is_new {
-            None
-        } else if recent(heard).any(shows_twin) {
+        // An open keeper must not wait for the process before its restart. An earlier release names no process.
+        let is_rival = |(journal, process): &(String, u64)| {
+            *journal == own.journal
+                && if self.is_new { *process != self.process } else { (1..*process).contains(&self.process) }
+        };
+        // The rival may reach only the other keepers, and they renew its lease.
+        let shows_rival = |other: &Report| {
+            (self.is_new || !other.is_new) && is_rival(&other.sender()) || other.answered.iter().any(is_rival)
+        };
+        if recent(heard).any(shows_rival) {
             Some(Doubt::Contested)
         } else {
             let is_known = heard.iter().any(|(_, other)| other.status.keeper.region == own.region);
-            (!is_known && listened_ms < CONTEST_MS / 2).then_some(Doubt::TooEarly)
+            (self.is_new && !is_known && listened_ms < CONTEST_MS / 2).then_some(Doubt::TooEarly)
         }
     }
 
     /// Takes the last reports that its keeper has answered, each with its age.
     pub fn note_answered(&mut self, heard: &[(u64, &Report)]) {
-        self.answered = recent(heard).map(Report::sender).collect();
+        self.answered = recent(heard).filter(|other| !other.is_new).map(Report::sender).collect();
     }
 
     fn sender(&self) -> (String, u64) {

@@ -166,6 +166,31 @@ fn a_new_keeper_gets_no_answer_while_its_original_reaches_only_the_other_keeper(
 }
 
 #[test]
+fn an_original_that_returns_gets_no_answer_once_its_clone_has_been_opened() {
+    let Pair { leader, lease, keepers, hosts, now_ms, .. } = Pair::new();
+    let now_ms = now_ms + 60_000;
+    let report = |process, is_new| {
+        let mut report = keepers[EAST].report(hosts[EAST].clone(), now_ms);
+        (report.process, report.is_new) = (process, is_new);
+        report
+    };
+    for (story, heard, asking, doubt) in [
+        ("an open clone", report(9, false), 7, Some(Doubt::Contested)),
+        ("a clone that has never been open", report(9, true), 7, None),
+        ("the process before a restart", report(5, false), 7, None),
+        ("a downgrade", report(9, false), 0, None),
+    ] {
+        let mut other = keepers[WEST].report(hosts[WEST].clone(), now_ms);
+        other.note_answered(&[(0, &heard)]);
+        for evidence in [heard, other] {
+            let mut leader = leader.clone();
+            leader.hear(&lease, evidence, now_ms);
+            assert_eq!(leader.doubt(&report(asking, false), now_ms), doubt, "{story}");
+        }
+    }
+}
+
+#[test]
 fn a_closed_stranger_does_not_outweigh_the_keeper_that_hears_the_holder() {
     let Pair { mut leader, lease, keepers, hosts, now_ms, .. } = Pair::new();
     let now_ms = now_ms + 60_000;

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::SystemTime;
 
 use baton_lease::{
     Answers, Coverage, Fault, Gate, Grant, HEARD_TIMEOUT_MS, Keeper, KeeperId, Permit, RENEW_INTERVAL_MS,
@@ -71,8 +72,8 @@ pub(super) struct Side {
     process: u64,
     /// The side has been closed since this process started.
     is_new: bool,
-    /// Since when its sources have refused it, because they hear such a process.
-    contested_ms: Option<u64>,
+    /// From when until when a source has refused it, because that hears such a process.
+    contested_ms: Option<(u64, u64)>,
     replica: Replica,
     pub(super) lapses: Lapses,
     gaps: Gaps,
@@ -140,7 +141,7 @@ impl Side {
             setting,
             lapses,
             replica,
-            process: fastrand::u64(1..),
+            process: SystemTime::UNIX_EPOCH.elapsed()?.as_nanos().try_into()?,
             is_new: setting.0 == Gate::Closed,
             ..Side::of(service, keeper, ports, journal)
         };
@@ -427,7 +428,7 @@ impl Side {
     ) -> anyhow::Result<bool> {
         let facts = |side: &Side| (side.keeper.clone(), side.is_open(), side.hears(source));
         let before = facts(self);
-        (self.answered_ms[source as usize], self.contested_ms) = (Some(now_ms()), None);
+        self.answered_ms[source as usize] = Some(now_ms());
         if matches!(source, Source::Leader) {
             self.lapses.note_leader();
             self.replica = self.replica.after_leader();

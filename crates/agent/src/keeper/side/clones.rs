@@ -1,6 +1,6 @@
 //! Answers the other keepers, and keeps two keepers with the same journal from both being open.
 
-use baton_lease::{Doubt, Gate, Keeper, Permit, Report};
+use baton_lease::{Doubt, Gate, HEARD_TIMEOUT_MS, Keeper, Permit, Report};
 
 use super::Side;
 use crate::keeper::now_ms;
@@ -29,9 +29,12 @@ impl Side {
         Some(permit)
     }
 
-    /// Notes that a source has refused it. If that goes on, the other process is the original.
+    /// Notes that a source has refused it. If that goes on, the other process has its place.
     pub(in crate::keeper) fn note_contest(&mut self) -> anyhow::Result<()> {
-        if now_ms() < *self.contested_ms.get_or_insert(now_ms()) + COPY_MS || !self.is_new {
+        let earlier = self.contested_ms.filter(|(_, last_ms)| now_ms() < last_ms + HEARD_TIMEOUT_MS);
+        let since_ms = earlier.map_or(now_ms(), |(since_ms, _)| since_ms);
+        self.contested_ms = Some((since_ms, now_ms()));
+        if now_ms() < since_ms + COPY_MS {
             return Ok(());
         }
         self.give_way("another keeper runs with the same journal")
