@@ -28,6 +28,7 @@ from trials import (
     postgres,
     postgres_kit,
     predictions,
+    promotions,
     readiness,
     rebuilds,
     redis,
@@ -46,7 +47,7 @@ from trials import (
 )
 from trials.trial import Trial
 
-MODULES = [managed, postgres, rebuilds, stewardship, sides, redis, mysql, rescue, fallbacks, distance, upgrade, joined_upgrade, traffic, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, setup, takeover, watch, modes, by_hand, routine, routing, entry_points, names, stack, clouds, sentinel, keepers, mysql_example, patroni, clusters, copies, losses, readiness, faults, predictions]
+MODULES = [managed, postgres, rebuilds, stewardship, sides, redis, mysql, promotions, rescue, fallbacks, distance, upgrade, joined_upgrade, traffic, clients, own_failover, postgres_kit, failover, drills, haproxy_kit, hosts, setup, takeover, watch, modes, by_hand, routine, routing, entry_points, names, stack, clouds, sentinel, keepers, mysql_example, patroni, clusters, copies, losses, readiness, faults, predictions]
 TRIALS: dict[str, Trial] = {name: trial for module in MODULES for name, trial in module.group.trials.items()}
 
 

@@ -13,7 +13,7 @@ from pathlib import Path
 from lab.client import Client, span_s
 from lab.cluster import Cluster, find_processes
 from lab.postgres import BIN, NEEDS, NEWEST_BIN, TABLE, Postgres, kit_values, make_folder, managed_spec
-from lab.system import Failure, Json, attempt, cpu_seconds, find_pids, run, wait_for
+from lab.system import Failure, Json, attempt, cpu_seconds, find_pids, run, send, wait_for
 from lab.world import ROOT, World, frozen, inside, mount_disk
 from trials.trial import Group, Suite
 
@@ -208,14 +208,17 @@ def promoted_by_hand(shop: Shop) -> None:
     assert "a mistake" in shop.cluster.baton("audit", "list")
 
 
-@group.trial(REWINDS)
-def promoted_in_a_cut(shop: Shop) -> None:
-    """No coordinator can reach west, so its keeper must notice the promotion, even after a restart."""
+def promoted_in_a_cut(has_monitor: bool, shop: Shop) -> None:
+    """No coordinator can reach west, so its keeper must notice the promotion, even after a restart. Only the monitor tells two servers of one user apart."""
     shop.manage()
+    if has_monitor:
+        Postgres("west", 5434, folder=make_folder(ROOT / "neighbour")).create()
     local = Client(shop.world, [shop.west], "west", is_witness=True)
     wait_for("a refusal by the replica", lambda: local.errors)
     wait_for("a keeper that has seen the replica", (ROOT / "keeper-west/shop.replica").exists)
     shop.world.cut("west")
+    if not has_monitor:
+        send(find_processes("driver postgres monitor"), signal.SIGKILL)
     shop.world.kill("keeper", "west")
     shop.world.spawn("keeper", "west")
     shop.west.control("promote")
@@ -226,6 +229,10 @@ def promoted_in_a_cut(shop: Shop) -> None:
     shop.await_page("no failover has accounted for their loss")
     assert len(local.writes) == taken
     shop.cluster.baton("service", "discard", "shop", "west", "--reason", "a forgotten tool")
+
+
+group.add("promoted-in-a-cut", partial(promoted_in_a_cut, False), REWINDS)
+group.add("promoted-in-a-cut-beside-another-server", partial(promoted_in_a_cut, True), REWINDS)
 
 
 def promoted_while_the_primary_is_lost(choice: str, shop: Shop) -> None:

@@ -13,6 +13,7 @@
 //! | Which findings do drivers share, and which refuse a verb? | `findings` |
 //! | Which programs lead clients to a server's Unix socket, around its keeper? | `relays` |
 //! | Which programs on its host fail a server over? | `rivals` |
+//! | How does a keeper learn that its replica was promoted? | `monitor` |
 //! | How does a server without timelines name its history? | `lineage` |
 //! | Which commits of a former Redis or MySQL primary need a person? | `late` |
 //! | What do `export` and `import` get and give? | `rescue` |
@@ -34,6 +35,7 @@ mod host;
 mod kubernetes;
 mod late;
 mod lineage;
+pub mod monitor;
 mod mysql;
 pub mod net;
 mod pgbouncer;

@@ -47,11 +47,13 @@ use anyhow::Result;
 
 pub(crate) use self::connection::Connection;
 use self::launcher::Launcher;
+use self::session::Session;
 use self::side::Side;
 use crate::call::{Outputs, Values};
 use crate::exit::refuse;
 use crate::host::boot_guard;
 use crate::host::daemon::Daemon;
+use crate::monitor;
 use crate::rescue::Transfer;
 
 pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
@@ -60,7 +62,12 @@ pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
         "status" if side.values.is_watching() => {
             return watch::status(side).map(crate::relays::with_listeners);
         }
-        "status" => return status::status(side).map(crate::relays::with_listeners),
+        "status" => {
+            let outputs = status::status(side)?;
+            monitor::provide("mysql", &side.values, &outputs);
+            return Ok(crate::relays::with_listeners(outputs));
+        }
+        "monitor" => monitor::serve(&side.values, || Session::local(side), status::activity)?,
         "examine" => return Ok(crate::findings::outputs(&side.values, examine::find(side)?)),
         "export" => return export::export(side, &Transfer::open(&side.values)?),
         "import" => import::import(side, &Transfer::open(&side.values)?)?,

@@ -9,11 +9,9 @@ mod proof;
 mod record;
 pub(crate) mod settings;
 
-use std::os::unix::process::CommandExt;
-use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 
 use self::console::{Console, Database, Dead};
 use self::record::Record;
@@ -22,6 +20,7 @@ use crate::call::{Outputs, Values};
 use crate::exit::one_line;
 use crate::host::owner::as_agent;
 use crate::host::process::Process;
+use crate::host::program;
 use crate::runtime::holds_within;
 
 const HOLD_TIMEOUT: Duration = Duration::from_secs(15);
@@ -112,16 +111,8 @@ fn begin_hold(values: &Values, record: &mut Record, databases: Vec<String>) -> R
     record.save()
 }
 
-/// The id of a process that carries out the verb, and outlasts the agent.
 fn start_timer(values: &Values, verb: &str) -> Result<u32> {
-    let mut timer = Command::new("/proc/self/exe");
-    timer.arg0("baton").args(["driver", "pgbouncer", verb]).process_group(0);
-    timer
-        .env_clear()
-        .envs(values.0.iter().filter(|(name, _)| name.starts_with("BATON_PARAM_") || *name == "PGPASSWORD"))
-        .env("BATON_OUTPUT", "/dev/null");
-    timer.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-    Ok(as_agent(|| timer.spawn()).context("cannot start a timer")?.id())
+    program::detach("pgbouncer", verb, values)
 }
 
 fn release(console: &Console<'_>, record: &mut Record) -> Result<()> {

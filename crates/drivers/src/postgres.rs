@@ -62,6 +62,7 @@ use crate::call::{Outputs, Values};
 use crate::exit::refuse;
 use crate::host::boot_guard;
 use crate::host::owner::as_agent;
+use crate::monitor;
 use crate::rescue::{self, Transfer};
 
 pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
@@ -74,7 +75,12 @@ pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
         _ => None,
     };
     match verb {
-        "status" => return status::status(side).map(crate::relays::with_listeners),
+        "status" => {
+            let outputs = status::status(side)?;
+            monitor::provide("postgres", &side.values, &outputs);
+            return Ok(crate::relays::with_listeners(outputs));
+        }
+        "monitor" => monitor::serve(&side.values, || Ok(()), |()| status::activity(side))?,
         "examine" => return examine::examine(side),
         "follow" => return follow::follow(side),
         "rehearse" => return rehearse::rehearse(side),

@@ -33,11 +33,13 @@ mod watch;
 use anyhow::Result;
 
 pub(crate) use self::connection::Connection;
+use self::session::Session;
 use self::side::Side;
 use crate::call::{Outputs, Values};
 use crate::exit::refuse;
 use crate::host::boot_guard;
 use crate::host::daemon::Daemon;
+use crate::monitor;
 
 pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
     let side = &Side::find(values)?;
@@ -45,7 +47,12 @@ pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
         "status" if side.values.is_watching() => {
             return watch::status(side).map(crate::relays::with_listeners);
         }
-        "status" => return status::status(side).map(crate::relays::with_listeners),
+        "status" => {
+            let outputs = status::status(side)?;
+            monitor::provide("redis", &side.values, &outputs);
+            return Ok(crate::relays::with_listeners(outputs));
+        }
+        "monitor" => monitor::serve(&side.values, || Session::local(side), status::activity)?,
         "examine" => return Ok(crate::findings::outputs(&side.values, examine::find(side)?)),
         "start" => side.start()?,
         "guard" => boot_guard::install(&side.values, side.unit()?)?,

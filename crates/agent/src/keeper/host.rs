@@ -7,6 +7,7 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::Context;
+use baton_lease::region_of;
 
 use super::lapses::Lapses;
 use super::listeners::{covers, judge_coverage};
@@ -84,10 +85,11 @@ fn check_servers(shared: &Shared, senders: &mut Senders) -> anyhow::Result<()> {
         }
     }
 
-    let replicas =
-        Vec::from_iter(shared.sides().iter().map(|(service, side)| (service.clone(), side.replica_port())));
-    for (service, port) in replicas {
-        let activity = port.and_then(|port| find_activity(port, &listeners, &processes));
+    let replicas = Vec::from_iter(shared.sides().iter().map(|(service, side)| {
+        (service.clone(), region_of(&side.keeper.id().region).to_owned(), side.replica_port())
+    }));
+    for (service, region, port) in replicas {
+        let activity = port.and_then(|port| find_activity((&service, &region), port, &listeners, &processes));
         if let Some(side) = shared.sides().get_mut(&service) {
             log_failure(&service, side.note_activity(activity));
         }

@@ -1,16 +1,11 @@
-//! Notices a PostgreSQL replica that somebody else promotes. In a region that is cut off, nothing else can fence it.
+//! Notices a replica that somebody else promotes. In a region that is cut off, nothing else can fence it.
 
 use std::fs;
 
+use baton_drivers::monitor::{self, Activity};
+
 use super::processes::Process;
 use crate::os::connections::Connection;
-
-/// What the processes of a server show.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Activity {
-    Replicates,
-    Writes,
-}
 
 /// What the keeper knows of its server since the side became a follower. The number is the server's port.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -49,9 +44,19 @@ impl Replica {
     }
 }
 
-/// `None` unless the port belongs to the only PostgreSQL server of its user, because the keeper may not see who has a socket.
-pub(super) fn find_activity(port: u16, listeners: &[Connection], processes: &[Process]) -> Option<Activity> {
+/// After a boot, a side has no monitor until a leader has asked for its `status`. The titles of PostgreSQL's processes need none.
+pub(super) fn find_activity(
+    (service, region): (&str, &str),
+    port: u16,
+    listeners: &[Connection],
+    processes: &[Process],
+) -> Option<Activity> {
     let user = listeners.iter().find(|listener| listener.local.port() == port)?.user;
+    monitor::ask(service, region, user).or_else(|| read_titles(port, user, processes))
+}
+
+/// `None` unless the port belongs to the only PostgreSQL server of its user, because the keeper may not see who has a socket.
+fn read_titles(port: u16, user: u32, processes: &[Process]) -> Option<Activity> {
     let own = processes.iter().filter(|process| process.user == user);
     let counts = |job: &&str| {
         ["background writer", "walwriter", "walreceiver"].iter().any(|name| job.starts_with(name))

@@ -2,6 +2,7 @@
 
 use std::env;
 use std::ffi::OsStr;
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -9,6 +10,7 @@ use anyhow::{Context, Result, bail, ensure};
 
 use super::owner;
 use super::process::Process;
+use crate::call::Values;
 use crate::runtime::wait_until;
 
 /// The last two let the agent find the processes of an attempt.
@@ -19,6 +21,20 @@ pub(crate) fn command(program: impl AsRef<OsStr>) -> Command {
     command.env_clear().envs(INHERITED.into_iter().filter_map(|name| Some((name, env::var_os(name)?))));
     command.env("HOME", home).env("USER", name).stdin(Stdio::null());
     command
+}
+
+/// The id of a process that carries out a verb with these values, and outlasts the agent.
+pub(crate) fn detach(driver: &str, verb: &str, values: &Values) -> Result<u32> {
+    const KEPT: [&str; 5] = ["PATH", "BATON_SERVICE", "PGPASSWORD", "REDISCLI_AUTH", "MYSQL_PWD"];
+    let is_kept = |name: &str| name.starts_with("BATON_PARAM_") || KEPT.contains(&name);
+    let mut command = Command::new("/proc/self/exe");
+    command.arg0("baton").args(["driver", driver, verb]).process_group(0);
+    command
+        .env_clear()
+        .envs(values.0.iter().filter(|(name, _)| is_kept(name)))
+        .env("BATON_OUTPUT", "/dev/null");
+    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+    Ok(owner::as_agent(|| command.spawn()).with_context(|| format!("cannot start `{verb}`"))?.id())
 }
 
 /// A program in `bin`, or else in the agent's `PATH`, or where packages put servers.

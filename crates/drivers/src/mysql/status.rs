@@ -18,6 +18,7 @@ use crate::failure::{Cause, has_cause};
 use crate::host::daemon::Daemon;
 use crate::host::files;
 use crate::lineage;
+use crate::monitor::Activity;
 
 /// The transaction that the applier works on, or its last one if it is stopped.
 pub(super) const UNAPPLIED: &str = "SELECT COALESCE(TIMESTAMPDIFF(SECOND, COALESCE(MIN(IF(applying_transaction <> '', applying_transaction_immediate_commit_timestamp, NULL)), \
@@ -40,6 +41,11 @@ pub(super) fn or_absent(side: &Side, answer: Result<Outputs>) -> Result<Outputs>
         }
         answer => answer,
     }
+}
+
+pub(super) fn activity(session: &mut Session) -> Result<Option<Activity>> {
+    let is_primary = session.get("@@read_only")? == "0" && State::read(session)?.is_primary();
+    Ok(Some(if is_primary { Activity::Writes } else { Activity::Replicates }))
 }
 
 fn of_running(side: &Side) -> Result<Outputs> {

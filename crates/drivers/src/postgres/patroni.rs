@@ -25,7 +25,7 @@ use super::side::Side;
 use crate::call::{Address, Outputs, Values};
 use crate::exit::refuse;
 use crate::host::boot_guard;
-use crate::rescue;
+use crate::{monitor, rescue};
 
 /// Those of `patroni.yaml` that `postgres.yaml` lacks.
 const DEFAULTS: [(&str, &str); 1] = [("api-port", "8008")];
@@ -34,7 +34,11 @@ pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
     let side = &Side::enter(values.with_defaults(&DEFAULTS))?;
     let _lock = if matches!(verb, "stop" | "follow") { rescue::lock(&side.data)? } else { None };
     match verb {
-        "status" => return status::status(side).map(crate::relays::with_listeners),
+        "status" => {
+            let outputs = status::status(side)?;
+            monitor::provide("postgres", &side.values, &outputs);
+            return Ok(crate::relays::with_listeners(outputs));
+        }
         "examine" => return Ok(crate::findings::outputs(&side.values, examine::find(side)?)),
         "stop" => return hold::stop(side),
         "follow" => return hold::follow(side),

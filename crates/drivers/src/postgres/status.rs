@@ -19,6 +19,7 @@ use super::wal::Log;
 use crate::call::Address;
 use crate::call::Outputs;
 use crate::exit::refuse;
+use crate::monitor::Activity;
 
 /// What a running server says about itself.
 #[derive(Debug, Clone, Deserialize)]
@@ -147,6 +148,15 @@ pub(super) fn status(side: &Side) -> Result<Outputs> {
         },
         Some(_) => Ok(role("starting")),
     }
+}
+
+/// It needs no login. Only a primary has a WAL writer.
+pub(super) fn activity(side: &Side) -> Result<Option<Activity>> {
+    Ok(match side.phase()? {
+        Some(_) if side.file(STANDBY_SIGNAL).exists() => Some(Activity::Replicates),
+        Some(_) => side.process(&["walwriter"]).map(|_| Activity::Writes),
+        None => None,
+    })
 }
 
 fn of_files(side: &Side, word: &str) -> Result<Outputs> {

@@ -10,6 +10,7 @@ use crate::call::Outputs;
 use crate::failure::{Cause, has_cause};
 use crate::host::daemon::Daemon;
 use crate::lineage;
+use crate::monitor::Activity;
 
 pub(super) fn status(side: &Side) -> Result<Outputs> {
     or_absent(side, of_running(side))
@@ -25,6 +26,12 @@ pub(super) fn or_absent(side: &Side, answer: Result<Outputs>) -> Result<Outputs>
         }
         answer => answer,
     }
+}
+
+pub(super) fn activity(session: &mut Session) -> Result<Option<Activity>> {
+    let is_primary =
+        session.ask::<String>(&["INFO", "replication"])?.lines().any(|line| line == "role:master");
+    Ok(Some(if is_primary { Activity::Writes } else { Activity::Replicates }))
 }
 
 fn of_running(side: &Side) -> Result<Outputs> {

@@ -411,6 +411,8 @@ fn server_query(
     params.extend(more.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
     let mut query = verb_query(verb, params)?.with_region(place);
     query.environment.extend(service.variables(&server.region));
+    // The `status` of a built-in driver has no variables of its own.
+    query.environment.insert("BATON_SERVICE".into(), service.name.into());
     Some(query)
 }
 

@@ -1,9 +1,10 @@
 //! Handles a failover that Baton has not made: it fences a promoted replica, unless a person has opened the side.
 
+use baton_drivers::monitor::Activity;
 use baton_lease::{Gate, Grant, Permit};
 
 use super::{Side, Source};
-use crate::keeper::replica::{Activity, Replica};
+use crate::keeper::replica::Replica;
 
 impl Side {
     /// Whether a permit opens its server for reading only.
