@@ -72,6 +72,7 @@ class Store(Generic[S]):
         print(self.cluster.baton("service", "restart", "shop"))
         self.swap()
         assert before.isdisjoint(self.east.pids()) and not PAGES.exists()
+        assert "stopped twice" not in str(self.show()["problems"])
 
     def require_refused_move(self, cause: str) -> None:
         """The client goes on writing to the primary."""

@@ -119,12 +119,15 @@ impl<'a> Facts<'a> {
         }
     }
 
-    /// Whether Baton has brought a copy up twice in a row. That is forgotten like any repetition.
+    /// Whether Baton has brought a copy up twice in a row, since a person last restarted it. That is forgotten like any repetition.
     pub(crate) fn has_just_crashed_twice(&self, region: &str) -> bool {
+        let turn = self.ended().iter().rfind(|one| one.task.is_for_restart && one.task.side == region);
+        let is_since_restart = |task: &Task| turn.is_none_or(|turn| turn.task.began_ms < task.began_ms);
         [Job::Start, Job::Follow].into_iter().any(|job| {
             let mut repairs = self.streak(job, region);
-            repairs
-                .retain(|one| one.failure.is_none() && !one.task.is_for_restart && one.task.from != region);
+            repairs.retain(|one| {
+                one.failure.is_none() && is_since_restart(&one.task) && one.task.from != region
+            });
             // A copy also follows anew without having stopped, as after a restart of its primary.
             repairs.len() >= 2 && self.side(region).restarted_ms >= repairs[0].task.began_ms
         })
