@@ -137,7 +137,8 @@ fn of_servers<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
 
 fn of_pause(facts: &Facts<'_>, Pause { operator, reason, .. }: &Pause) -> Vec<Concern> {
     let (name, primary) = (facts.service.name, facts.primary);
-    let choice = facts.proven_later_primary().and_then(|other| outage(facts, Why::LaterPrimary(other)));
+    let later = facts.proven_later_primary().filter(|_| facts.moving().is_none());
+    let choice = later.and_then(|other| outage(facts, Why::LaterPrimary(other)));
     let mut all = Vec::from_iter(choice);
     if facts.service.replaced_primary().is_some() {
         let back = Next::AcceptLoss(name, facts.service.likely_successor(|_| false).unwrap_or("REGION"));
