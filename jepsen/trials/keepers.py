@@ -352,15 +352,18 @@ def a_disk_in_another_machine_stays_closed(pair: Pair) -> None:
 
 
 def an_original_stays_closed_after_its_clone_was_opened(pair: Pair) -> None:
-    """The clone has the same address in its flags, so the permit does not tell them apart."""
+    """The clone has the same address in its flags, so the permit does not tell them apart. It is gone before the original returns."""
     pair.world.cut("east")
     start_copy(pair, "east", "double", True, "--advertise", f"{ADDRESS['east']}:7005")
     wait_for("the open clone", lambda: 'baton_keeper_open{service="cache"} 1' in metrics("south"))
+    wait_for("its answers from both sources", lambda: 'baton_keeper_sources{service="cache"} 2' in metrics("south"))
+    wait_for("its report", lambda: pair.lease()["keepers"]["east"] != "missing")
+    pair.world.kill("double", "south")
+    nft("south", "delete table inet baton-lease-cache.east")
+    wait_for("its silence", lambda: pair.lease()["keepers"]["east"] == "missing")
     pair.world.heal("east")
     await_log("keeper-east", "another keeper runs with the same journal")
     assert write("east") == "closed"
-    pair.world.kill("double", "south")
-    nft("south", "delete table inet baton-lease-cache.east")
     pair.cluster.await_problem("cache", "new journal")
     pair.cluster.json("service", "set", "cache", "east", "inactive", "--reason", "its clone is gone")
     pair.await_master("west")

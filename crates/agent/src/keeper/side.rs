@@ -68,6 +68,8 @@ pub(super) struct Side {
     peers_ms: BTreeMap<String, u64>,
     /// The last request of each other keeper that it has answered, and when.
     requests: BTreeMap<String, (u64, Report)>,
+    /// For the journal of each other keeper: the last two processes that were open when it answered them, the newer one last.
+    processes: BTreeMap<String, [u64; 2]>,
     /// Tells this process from one with a copy of its journal.
     process: u64,
     /// The side has been closed since this process started.
@@ -183,6 +185,7 @@ impl Side {
             answered_ms: [None; 2],
             peers_ms: BTreeMap::new(),
             requests: BTreeMap::new(),
+            processes: BTreeMap::new(),
             process: 0,
             is_new: false,
             contested_ms: None,
