@@ -1,7 +1,9 @@
 """A person or another tool promotes a replica while Baton's leader or agent cannot see that."""
 
+import shutil
 import signal
 from collections.abc import Callable
+from pathlib import Path
 
 from lab import mysql, redis
 from lab.client import Client, span_s
@@ -10,10 +12,11 @@ from lab.mysql import MySql
 from lab.redis import Redis
 from lab.server import Daemon
 from lab.system import send, wait_for
-from lab.world import ROOT
-from trials.store import Store
+from lab.world import PROGRAMS, ROOT, install
+from trials.store import PAGES, Store
 from trials.trial import Group, Suite
 
+MONITOR = "driver [a-z]+ monitor"
 group: Group[Store[Daemon]] = Group("promotions", [], Store, Store.require_all_rows)
 
 
@@ -26,9 +29,9 @@ def begin(store: Store[Daemon]) -> None:
 def in_a_cut(store: Store[Daemon]) -> None:
     """West has neither a leader nor an agent. Its first monitor has frozen, and its keeper restarts."""
     begin(store)
-    [first] = find_processes("driver [a-z]+ monitor")
+    [first] = find_processes(MONITOR)
     send([first], signal.SIGSTOP)
-    wait_for("another monitor", lambda: set(find_processes("driver [a-z]+ monitor")) - {first})
+    wait_for("another monitor", lambda: set(find_processes(MONITOR)) - {first})
     local = Client(store.world, [store.west], "west", is_witness=True)
     wait_for("a refusal by the replica", lambda: local.errors)
     store.world.cut("west")
@@ -61,6 +64,39 @@ def while_the_primary_is_lost(store: Store[Daemon]) -> None:
     store.swap()
 
 
+def only_writable(store: Store[Daemon]) -> None:
+    """The replication of MySQL goes on."""
+    begin(store)
+    assert isinstance(store.west, MySql)
+    store.world.cut("west")
+    store.west.sql("SET GLOBAL read_only = OFF")
+    wait_for("the fence", lambda: "promoted outside of Baton" in (ROOT / "keeper-west.log").read_text())
+    store.world.heal("west")
+
+
+def without_a_monitor(store: Store[Daemon]) -> None:
+    """The keeper fences a replica that it cannot watch, until a leader can."""
+    begin(store)
+    local = Client(store.world, [store.west], "west", is_witness=True)
+    wait_for("a refusal by the replica", lambda: local.errors)
+    store.world.cut("west")
+    send(find_processes(MONITOR), signal.SIGKILL)
+    wait_for("the fence", lambda: "Connection refused" in local.errors[-1])
+    store.world.heal("west")
+    wait_for("an open replica", lambda: "READONLY" in local.errors[-1])
+    assert not PAGES.exists(), PAGES.read_text()
+
+
+def after_an_upgrade(store: Store[Daemon]) -> None:
+    """The monitor outlives its agent, and so would keep the earlier program."""
+    begin(store)
+    [first] = find_processes(MONITOR)
+    install("baton", Path(shutil.copy(PROGRAMS / "baton", ROOT / "upgraded")))
+    store.world.kill("agent", "west")
+    store.world.spawn("agent", "west")
+    wait_for("only a new monitor", lambda: len(monitors := find_processes(MONITOR)) == 1 and first not in monitors)
+
+
 def add(name: str, kind: Callable[[str], Daemon], needs: list[str], suite: Suite) -> None:
     group.add(f"{name}-in-a-cut", in_a_cut, kind, suite=suite, needs=tuple(needs))
     group.add(f"{name}-while-the-primary-is-lost", while_the_primary_is_lost, kind, needs=tuple(needs))
@@ -68,3 +104,6 @@ def add(name: str, kind: Callable[[str], Daemon], needs: list[str], suite: Suite
 
 add("redis", Redis, redis.NEEDS, Suite.CI)
 add("mysql", MySql, mysql.NEEDS, Suite.SOAK)
+group.add("monitor-after-an-upgrade", after_an_upgrade, Redis, needs=tuple(redis.NEEDS))
+group.add("without-a-monitor", without_a_monitor, Redis, needs=tuple(redis.NEEDS))
+group.add("mysql-only-writable", only_writable, MySql, needs=tuple(mysql.NEEDS))

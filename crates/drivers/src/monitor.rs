@@ -17,6 +17,7 @@ use tokio::net::UnixStream;
 use tokio::time::timeout;
 
 use crate::call::{Outputs, Values};
+use crate::failure::{Cause, has_cause};
 use crate::host::process::Process;
 use crate::host::program;
 use crate::runtime::{block_on, sleep};
@@ -41,7 +42,7 @@ pub enum Activity {
 
 struct Answer {
     user: u32,
-    process: Option<Process>,
+    process: Process,
     activity: Option<Activity>,
 }
 
@@ -50,16 +51,19 @@ pub fn ask(service: &str, region: &str, owner: u32) -> Option<Activity> {
     read_answer(&name(service, region)).filter(|answer| [0, owner].contains(&answer.user))?.activity
 }
 
-/// Makes sure that a replica has a monitor, after `status` has given these outputs. One that cannot see what `status` has seen is replaced.
+/// Makes sure that a replica has a monitor, after `status` has given these outputs.
+/// It replaces one with another program or other values, and one that cannot see what `status` has seen.
 pub(crate) fn provide(driver: &str, values: &Values, status: &Outputs) {
     let is_replica = status.iter().any(|(name, value)| *name == "role" && value == "standby");
     if !is_replica || values.is_watching() || values.has(IS_RELEASED) || values.service().is_empty() {
         return;
     }
-    match read_answer(&name(values.service(), values.get("region"))) {
-        Some(Answer { activity: Some(_), .. }) => return,
-        Some(Answer { process: Some(process), .. }) => process.signal(Signal::KILL),
-        _ => {}
+    if let Some(Answer { process, activity, .. }) = read_answer(&name(values.service(), values.get("region")))
+    {
+        if activity.is_some() && program::is_current(process, values) {
+            return;
+        }
+        process.signal(Signal::KILL);
     }
     if let Err(error) = program::detach(driver, "monitor", values) {
         eprintln!("warning: the keeper cannot notice a promotion of this replica: {error:#}");
@@ -72,14 +76,14 @@ pub(crate) fn serve<S>(
     connect: impl Fn() -> Result<S>,
     look: impl Fn(&mut S) -> Result<Option<Activity>>,
 ) -> Result<()> {
+    // `top` would show it as `exe`.
+    rustix::thread::set_name(c"baton")?;
     let mut session = None;
     let mut observe = || {
-        let mut own = session.take().or_else(|| connect().ok())?;
-        let activity = look(&mut own).ok()?;
-        session = Some(own);
-        activity
+        let mut own = session.take().map_or_else(&connect, Ok)?;
+        look(&mut own).inspect(|_| session = Some(own))
     };
-    let first = observe().context("the server shows no role")?;
+    let first = observe()?.context("the server shows no role")?;
     let address = SocketAddr::from_abstract_name(name(values.service(), values.get("region")))?;
     let listener = UnixListener::bind_addr(&address).context("the side has a monitor already")?;
     let shared = Arc::new(Mutex::new((Some(first), Instant::now())));
@@ -95,7 +99,8 @@ pub(crate) fn serve<S>(
         sleep(LOOK_INTERVAL)?;
         let seen = observe();
         let (activity, asked) = &mut *shared.lock().unwrap_or_else(PoisonError::into_inner);
-        *activity = seen;
+        // A server that hangs takes no writes either.
+        *activity = seen.unwrap_or_else(|error| activity.filter(|_| has_cause(&error, &[Cause::Silent])));
         if asked.elapsed() >= IDLE_TIMEOUT {
             return Ok(());
         }
@@ -115,7 +120,7 @@ fn read_answer(name: &str) -> Option<Answer> {
         let byte = timeout(ANSWER_TIMEOUT, socket.read_u8()).await.ok().and_then(Result::ok);
         let activity =
             [Activity::Replicates, Activity::Writes].into_iter().find(|one| Some(*one as u8) == byte);
-        Some(Answer { user: peer.uid(), process: peer.pid().map(Process), activity })
+        Some(Answer { user: peer.uid(), process: Process(peer.pid()?), activity })
     };
     block_on(read).ok()?
 }

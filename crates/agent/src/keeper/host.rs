@@ -12,7 +12,7 @@ use baton_lease::region_of;
 use super::lapses::Lapses;
 use super::listeners::{covers, judge_coverage};
 use super::processes::{self, Standby};
-use super::replica::find_activity;
+use super::replica::{self, Sight};
 use super::side::Side;
 use super::{RENEW_INTERVAL, Shared, log_failure};
 use crate::os::connections::{self, Connection};
@@ -89,9 +89,10 @@ fn check_servers(shared: &Shared, senders: &mut Senders) -> anyhow::Result<()> {
         (service.clone(), region_of(&side.keeper.id().region).to_owned(), side.replica_port())
     }));
     for (service, region, port) in replicas {
-        let activity = port.and_then(|port| find_activity((&service, &region), port, &listeners, &processes));
+        let sight =
+            port.map_or(Sight::Idle, |port| replica::look((&service, &region), port, &listeners, &processes));
         if let Some(side) = shared.sides().get_mut(&service) {
-            log_failure(&service, side.note_activity(activity));
+            log_failure(&service, side.note_sight(sight));
         }
     }
 

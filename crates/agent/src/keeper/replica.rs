@@ -7,6 +7,16 @@ use baton_drivers::monitor::{self, Activity};
 use super::processes::Process;
 use crate::os::connections::Connection;
 
+/// What one look at a server shows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Sight {
+    Shows(Activity),
+    /// It does not listen, or it is PostgreSQL and takes no writes.
+    Idle,
+    /// It listens, and the keeper would not notice a promotion.
+    Hidden,
+}
+
 /// What the keeper knows of its server since the side became a follower. The number is the server's port.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Replica {
@@ -19,11 +29,11 @@ pub(super) enum Replica {
 }
 
 impl Replica {
-    pub(super) fn after(self, port: u16, activity: Option<Activity>) -> Replica {
-        match (self, activity) {
+    pub(super) fn after(self, port: u16, sight: Sight) -> Replica {
+        match (self, sight) {
             (Replica::Released, _) => self,
-            (_, Some(Activity::Replicates)) => Replica::Replicating(port),
-            (Replica::Replicating(_), Some(Activity::Writes)) => Replica::Promoted(port),
+            (_, Sight::Shows(Activity::Replicates)) => Replica::Replicating(port),
+            (Replica::Replicating(_), Sight::Shows(Activity::Writes)) => Replica::Promoted(port),
             _ => self,
         }
     }
@@ -45,35 +55,42 @@ impl Replica {
 }
 
 /// After a boot, a side has no monitor until a leader has asked for its `status`. The titles of PostgreSQL's processes need none.
-pub(super) fn find_activity(
+pub(super) fn look(
     (service, region): (&str, &str),
     port: u16,
     listeners: &[Connection],
     processes: &[Process],
-) -> Option<Activity> {
-    let user = listeners.iter().find(|listener| listener.local.port() == port)?.user;
-    monitor::ask(service, region, user).or_else(|| read_titles(port, user, processes))
+) -> Sight {
+    let Some(listener) = listeners.iter().find(|listener| listener.local.port() == port) else {
+        return Sight::Idle;
+    };
+    let activity = monitor::ask(service, region, listener.user);
+    activity.map_or_else(|| read_titles(port, listener.user, processes), Sight::Shows)
 }
 
-/// `None` unless the port belongs to the only PostgreSQL server of its user, because the keeper may not see who has a socket.
-fn read_titles(port: u16, user: u32, processes: &[Process]) -> Option<Activity> {
+/// The port must belong to the only PostgreSQL server of its user, because the keeper may not see who has a socket.
+fn read_titles(port: u16, user: u32, processes: &[Process]) -> Sight {
     let own = processes.iter().filter(|process| process.user == user);
     let counts = |job: &&str| {
         ["background writer", "walwriter", "walreceiver"].iter().any(|name| job.starts_with(name))
     };
     let jobs =
         own.filter_map(|process| process.postgres_job().filter(counts).filter(|_| process.shares_network()));
-    let activity = activity_of(&Vec::from_iter(jobs))?;
-    (activity == Activity::Replicates || is_postgres(port)).then_some(activity)
+    match sight_of(&Vec::from_iter(jobs)) {
+        Sight::Shows(Activity::Writes) if !is_postgres(port) => Sight::Hidden,
+        sight => sight,
+    }
 }
 
-fn activity_of(jobs: &[&str]) -> Option<Activity> {
+fn sight_of(jobs: &[&str]) -> Sight {
     if jobs.iter().filter(|job| **job == "background writer").count() != 1 {
-        None
+        Sight::Hidden
     } else if jobs.contains(&"walwriter") {
-        Some(Activity::Writes)
+        Sight::Shows(Activity::Writes)
+    } else if jobs.iter().any(|job| job.starts_with("walreceiver")) {
+        Sight::Shows(Activity::Replicates)
     } else {
-        jobs.iter().any(|job| job.starts_with("walreceiver")).then_some(Activity::Replicates)
+        Sight::Idle
     }
 }
 
@@ -86,24 +103,24 @@ fn is_postgres(port: u16) -> bool {
 #[cfg(test)]
 mod tests {
     use super::Activity::{Replicates, Writes};
+    use super::Sight::{Hidden, Idle, Shows};
     use super::*;
 
     #[test]
     fn only_a_single_server_shows_its_activity() {
         let replica = ["background writer", "startup recovering 0001", "walreceiver streaming 0/3000148"];
         let primary = ["background writer", "walwriter"];
-        assert_eq!(activity_of(&replica), Some(Replicates));
-        assert_eq!(activity_of(&primary), Some(Writes));
-        assert_eq!(activity_of(&replica[..2]), None);
-        assert_eq!(activity_of(&[&replica[..], &primary].concat()), None);
+        assert_eq!(sight_of(&replica), Shows(Replicates));
+        assert_eq!(sight_of(&primary), Shows(Writes));
+        assert_eq!(sight_of(&replica[..2]), Idle);
+        assert_eq!(sight_of(&[&replica[..], &primary].concat()), Hidden);
     }
 
     #[test]
     fn a_server_is_promoted_only_if_it_has_replicated_and_no_person_has_opened_it() {
-        let play = |first, seen: &[Option<Activity>]| {
-            seen.iter().copied().fold(first, |last: Replica, activity| last.after(1, activity))
-        };
-        let promotion = [Some(Replicates), None, Some(Writes), None];
+        let play =
+            |first, seen: &[Sight]| seen.iter().fold(first, |last: Replica, sight| last.after(1, *sight));
+        let promotion = [Shows(Replicates), Idle, Shows(Writes), Hidden];
         assert_eq!(play(Replica::Unseen, &promotion), Replica::Promoted(1));
         assert_eq!(play(Replica::Unseen, &promotion[1..]), Replica::Unseen);
         assert_eq!(play(Replica::Released, &promotion).after_leader(), Replica::Unseen);

@@ -77,6 +77,8 @@ pub(super) struct Side {
     /// From when until when a source has refused it, because that hears such a process.
     contested_ms: Option<(u64, u64)>,
     replica: Replica,
+    /// Since when it has not seen the role of a server that listens.
+    hidden_ms: Option<u64>,
     pub(super) lapses: Lapses,
     gaps: Gaps,
 }
@@ -190,6 +192,7 @@ impl Side {
             is_new: false,
             contested_ms: None,
             replica: Replica::Unseen,
+            hidden_ms: None,
             lapses: Lapses::default(),
             gaps: Gaps::default(),
         }
@@ -458,7 +461,7 @@ impl Side {
         let gate = self.keeper.judge(&permit, timer.map(|timer| timer.lasts_ms), self.setting.0);
         if let Some(gate) = gate.filter(|_| !is_overtaken) {
             let gate =
-                if self.replica.is_promoted() && self.follows_in(&permit) { Gate::Closed } else { gate };
+                if self.replica_danger().is_some() && self.follows_in(&permit) { Gate::Closed } else { gate };
             let setting = (gate, timer.filter(|_| gate == Gate::Timed).map(|timer| timer.slot));
             if let Some(used) = self.timer().filter(|_| setting != self.setting) {
                 self.gaps.note_answer(used.began_ms, now_ms());

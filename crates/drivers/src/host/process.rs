@@ -63,6 +63,11 @@ impl Process {
         })
     }
 
+    /// Whether it runs the same file as this process.
+    pub(crate) fn runs_own_file(self) -> bool {
+        as_agent(|| files::is_same(&self.path("exe"), "/proc/self/exe".as_ref()))
+    }
+
     /// The directory with its program.
     pub(crate) fn bin(self) -> Option<PathBuf> {
         Some(fs::read_link(self.path("exe")).ok()?.parent()?.to_owned())
@@ -107,8 +112,9 @@ impl Process {
     }
 
     /// Only root and its own user can see its environment.
-    pub(crate) fn has_variable(self, name: &str) -> bool {
-        as_agent(|| self.read("environ")).split('\0').any(|pair| pair.split('=').next() == Some(name))
+    pub(crate) fn variable(self, name: &str) -> Option<String> {
+        let all = as_agent(|| self.read("environ"));
+        all.split('\0').find_map(|pair| Some(pair.strip_prefix(name)?.strip_prefix('=')?.to_owned()))
     }
 
     pub(crate) fn arguments(self) -> Vec<String> {
@@ -182,7 +188,7 @@ impl Process {
     }
 
     pub(crate) fn is_baton(self) -> bool {
-        self.name().starts_with("baton") || files::is_same(&self.path("exe"), "/proc/self/exe".as_ref())
+        self.name().starts_with("baton") || self.runs_own_file()
     }
 
     pub(crate) fn unit(self) -> Option<String> {

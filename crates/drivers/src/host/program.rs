@@ -25,16 +25,24 @@ pub(crate) fn command(program: impl AsRef<OsStr>) -> Command {
 
 /// The id of a process that carries out a verb with these values, and outlasts the agent.
 pub(crate) fn detach(driver: &str, verb: &str, values: &Values) -> Result<u32> {
-    const KEPT: [&str; 5] = ["PATH", "BATON_SERVICE", "PGPASSWORD", "REDISCLI_AUTH", "MYSQL_PWD"];
-    let is_kept = |name: &str| name.starts_with("BATON_PARAM_") || KEPT.contains(&name);
     let mut command = Command::new("/proc/self/exe");
     command.arg0("baton").args(["driver", driver, verb]).process_group(0);
-    command
-        .env_clear()
-        .envs(values.0.iter().filter(|(name, _)| is_kept(name)))
-        .env("BATON_OUTPUT", "/dev/null");
+    command.env_clear().envs(detached_variables(values)).env("BATON_OUTPUT", "/dev/null");
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
     Ok(owner::as_agent(|| command.spawn()).with_context(|| format!("cannot start `{verb}`"))?.id())
+}
+
+/// Whether `detach` would start the same process again. It would not after an upgrade, or with a new password.
+pub(crate) fn is_current(process: Process, values: &Values) -> bool {
+    // In a container, even root may lack the right to look at it.
+    let is_hidden = process.variable("BATON_OUTPUT").is_none();
+    let has_value = |(name, value): (&String, &String)| process.variable(name).as_ref() == Some(value);
+    is_hidden || process.runs_own_file() && detached_variables(values).all(has_value)
+}
+
+fn detached_variables(values: &Values) -> impl Iterator<Item = (&String, &String)> {
+    const KEPT: [&str; 5] = ["PATH", "BATON_SERVICE", "PGPASSWORD", "REDISCLI_AUTH", "MYSQL_PWD"];
+    values.0.iter().filter(|(name, _)| name.starts_with("BATON_PARAM_") || KEPT.contains(&name.as_str()))
 }
 
 /// A program in `bin`, or else in the agent's `PATH`, or where packages put servers.

@@ -43,9 +43,9 @@ pub(super) fn or_absent(side: &Side, answer: Result<Outputs>) -> Result<Outputs>
     }
 }
 
+/// A replica without `read_only` takes writes, whatever its replication does.
 pub(super) fn activity(session: &mut Session) -> Result<Option<Activity>> {
-    let is_primary = session.get("@@read_only")? == "0" && State::read(session)?.is_primary();
-    Ok(Some(if is_primary { Activity::Writes } else { Activity::Replicates }))
+    Ok(Some(if session.get("@@read_only")? == "0" { Activity::Writes } else { Activity::Replicates }))
 }
 
 fn of_running(side: &Side) -> Result<Outputs> {

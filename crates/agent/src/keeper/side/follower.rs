@@ -1,10 +1,13 @@
 //! Handles a failover that Baton has not made: it fences a promoted replica, unless a person has opened the side.
 
-use baton_drivers::monitor::Activity;
 use baton_lease::{Gate, Grant, Permit};
 
 use super::{Side, Source};
-use crate::keeper::replica::Replica;
+use crate::keeper::now_ms;
+use crate::keeper::replica::{Replica, Sight};
+
+/// A monitor needs this time to log in to a server that has started.
+const HIDDEN_MS: u64 = 3000;
 
 impl Side {
     /// Whether a permit opens its server for reading only.
@@ -22,22 +25,33 @@ impl Side {
         self.server_port.or(self.replica.port()).filter(|_| self.is_follower())
     }
 
-    /// Closes a replica that has become a primary without the permit.
-    pub(in crate::keeper) fn note_activity(&mut self, activity: Option<Activity>) -> anyhow::Result<()> {
-        let replica = match self.replica_port() {
-            Some(port) => self.replica.after(port, activity),
+    /// Why its replica must be closed: it has become a primary without the permit, or nobody would notice that.
+    pub(super) fn replica_danger(&self) -> Option<&'static str> {
+        let is_hidden = self.hidden_ms.is_some_and(|since_ms| now_ms() >= since_ms + HIDDEN_MS);
+        match self.replica {
+            Replica::Promoted(_) => Some("it was promoted outside of Baton"),
+            Replica::Replicating(_) if is_hidden && !self.hears(Source::Leader) => {
+                Some("neither its monitor nor a leader would notice a promotion")
+            }
+            _ => None,
+        }
+    }
+
+    pub(in crate::keeper) fn note_sight(&mut self, sight: Sight) -> anyhow::Result<()> {
+        self.hidden_ms = (sight == Sight::Hidden).then(|| self.hidden_ms.unwrap_or_else(now_ms));
+        self.set_replica(match self.replica_port() {
+            Some(port) => self.replica.after(port, sight),
             None if self.replica == Replica::Released => self.replica,
             None => Replica::Unseen,
-        };
-        if replica.is_promoted() && self.is_open() {
+        });
+        if let Some(why) = self.replica_danger().filter(|_| self.is_open()) {
             let service = &self.service;
             tracing::error!(
                 service,
-                "fences the replica, because it was promoted outside of Baton; to fail over without a leader, run `baton keeper open {service}`"
+                "fences the replica, because {why}; to use it without a leader, run `baton keeper open {service}`"
             );
             self.set((Gate::Closed, None))?;
         }
-        self.set_replica(replica);
         Ok(())
     }
 
