@@ -26,12 +26,17 @@ def begin(store: Store[Daemon]) -> None:
     wait_for("a keeper that has seen the replica", (ROOT / "keeper-west/shop.replica").exists)
 
 
+def await_monitor(earlier: int = 0) -> int:
+    """The only one. Two may start at once, and then one of them ends."""
+    return wait_for("a new monitor", lambda: found if len(found := find_processes(MONITOR)) == 1 and earlier not in found else [])[0]
+
+
 def in_a_cut(store: Store[Daemon]) -> None:
     """West has neither a leader nor an agent. Its first monitor has frozen, and its keeper restarts."""
     begin(store)
-    [first] = find_processes(MONITOR)
+    first = await_monitor()
     send([first], signal.SIGSTOP)
-    wait_for("another monitor", lambda: set(find_processes(MONITOR)) - {first})
+    await_monitor(first)
     local = Client(store.world, [store.west], "west", is_witness=True)
     wait_for("a refusal by the replica", lambda: local.errors)
     store.world.cut("west")
@@ -90,11 +95,11 @@ def without_a_monitor(store: Store[Daemon]) -> None:
 def after_an_upgrade(store: Store[Daemon]) -> None:
     """The monitor outlives its agent, and so would keep the earlier program."""
     begin(store)
-    [first] = find_processes(MONITOR)
+    first = await_monitor()
     install("baton", Path(shutil.copy(PROGRAMS / "baton", ROOT / "upgraded")))
     store.world.kill("agent", "west")
     store.world.spawn("agent", "west")
-    wait_for("only a new monitor", lambda: len(monitors := find_processes(MONITOR)) == 1 and first not in monitors)
+    await_monitor(first)
 
 
 def add(name: str, kind: Callable[[str], Daemon], needs: list[str], suite: Suite) -> None:
