@@ -354,10 +354,10 @@ def a_disk_in_another_machine_stays_closed(pair: Pair) -> None:
 def an_original_stays_closed_after_its_clone_was_opened(pair: Pair) -> None:
     """The clone has the same address in its flags, so the permit does not tell them apart. It is gone before the original returns."""
     pair.world.cut("east")
+    wait_for("its silence", lambda: pair.lease()["keepers"]["east"] == "missing")
     start_copy(pair, "east", "double", True, "--advertise", f"{ADDRESS['east']}:7005")
-    wait_for("the open clone", lambda: 'baton_keeper_open{service="cache"} 1' in metrics("south"))
-    wait_for("its answers from both sources", lambda: 'baton_keeper_sources{service="cache"} 2' in metrics("south"))
-    wait_for("its report", lambda: pair.lease()["keepers"]["east"] != "missing")
+    wait_for("answers from both sources", lambda: 'baton_keeper_sources{service="cache"} 2' in metrics("south"))
+    wait_for("the open clone", lambda: pair.lease()["keepers"]["east"] not in ("missing", "closed"))
     pair.world.kill("double", "south")
     nft("south", "delete table inet baton-lease-cache.east")
     wait_for("its silence", lambda: pair.lease()["keepers"]["east"] == "missing")
@@ -463,8 +463,8 @@ CHAPTERS: list[Callable[[Pair], None]] = [
     a_copied_journal_is_another_keeper,
     a_clone_that_cannot_reach_its_original_stays_closed,
     a_clone_stays_closed_while_its_original_reaches_only_the_other_keeper,
-    a_disk_in_another_machine_stays_closed,
     an_original_stays_closed_after_its_clone_was_opened,
+    a_disk_in_another_machine_stays_closed,
     a_keeper_gives_way_to_the_clone_that_has_replaced_it,
     a_keeper_stays_the_same_at_a_new_address,
     a_lease_can_be_removed,
