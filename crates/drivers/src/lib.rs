@@ -83,6 +83,12 @@ fn watch(driver: &str, verb: &str, values: call::Values) -> anyhow::Result<call:
     }
 }
 
+/// What `status` does for every database, after the server has given these outputs.
+fn complete_status(driver: &str, values: &call::Values, outputs: call::Outputs) -> call::Outputs {
+    monitor::provide(driver, values, &outputs);
+    relays::with_listeners(outputs)
+}
+
 fn unknown(driver: &str) -> anyhow::Error {
     exit::refusal(format!("this agent has no driver {driver:?}; upgrade it"))
 }

@@ -22,7 +22,7 @@ use crate::host::process::Process;
 use crate::host::program;
 use crate::runtime::{block_on, sleep};
 
-const LOOK_INTERVAL: Duration = Duration::from_millis(500);
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(200);
 /// The keeper and `status` ask only about a replica. A monitor ends after this time without a question.
 const IDLE_TIMEOUT: Duration = Duration::from_mins(1);
@@ -74,14 +74,14 @@ pub(crate) fn provide(driver: &str, values: &Values, status: &Outputs) {
 pub(crate) fn serve<S>(
     values: &Values,
     connect: impl Fn() -> Result<S>,
-    look: impl Fn(&mut S) -> Result<Option<Activity>>,
+    check: impl Fn(&mut S) -> Result<Option<Activity>>,
 ) -> Result<()> {
     // `top` would show it as `exe`.
     rustix::thread::set_name(c"baton")?;
     let mut session = None;
     let mut observe = || {
         let mut own = session.take().map_or_else(&connect, Ok)?;
-        look(&mut own).inspect(|_| session = Some(own))
+        check(&mut own).inspect(|_| session = Some(own))
     };
     let first = observe()?.context("the server shows no role")?;
     let address = SocketAddr::from_abstract_name(name(values.service(), values.get("region")))?;
@@ -96,7 +96,7 @@ pub(crate) fn serve<S>(
         }
     });
     loop {
-        sleep(LOOK_INTERVAL)?;
+        sleep(CHECK_INTERVAL)?;
         let seen = observe();
         let (activity, asked) = &mut *shared.lock().unwrap_or_else(PoisonError::into_inner);
         // A server that hangs takes no writes either.
@@ -140,12 +140,12 @@ mod tests {
         let start = |service: &str| {
             let mut values = Values::of_west(&[]);
             values.set_variable("BATON_SERVICE", service);
-            let look = |_: &mut u8| match SERVER.load(Ordering::SeqCst) {
+            let check = |_: &mut u8| match SERVER.load(Ordering::SeqCst) {
                 b'r' => Ok(Some(Activity::Replicates)),
                 b'w' => Ok(Some(Activity::Writes)),
                 _ => anyhow::bail!("it is stopped"),
             };
-            thread::spawn(move || serve(&values, || Ok(LOGINS.fetch_add(1, Ordering::SeqCst)), look))
+            thread::spawn(move || serve(&values, || Ok(LOGINS.fetch_add(1, Ordering::SeqCst)), check))
         };
         let await_answer = |activity| wait_until(|| Ok(ask(&service, "west", user) == activity)).unwrap();
 

@@ -50,6 +50,7 @@ use self::launcher::Launcher;
 use self::session::Session;
 use self::side::Side;
 use crate::call::{Outputs, Values};
+use crate::complete_status;
 use crate::exit::refuse;
 use crate::host::boot_guard;
 use crate::host::daemon::Daemon;
@@ -60,13 +61,9 @@ pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
     let side = &Side::find(values)?;
     match verb {
         "status" if side.values.is_watching() => {
-            return watch::status(side).map(crate::relays::with_listeners);
+            return Ok(complete_status("mysql", &side.values, watch::status(side)?));
         }
-        "status" => {
-            let outputs = status::status(side)?;
-            monitor::provide("mysql", &side.values, &outputs);
-            return Ok(crate::relays::with_listeners(outputs));
-        }
+        "status" => return Ok(complete_status("mysql", &side.values, status::status(side)?)),
         "monitor" => monitor::serve(&side.values, || Session::local(side), status::activity)?,
         "examine" => return Ok(crate::findings::outputs(&side.values, examine::find(side)?)),
         "export" => return export::export(side, &Transfer::open(&side.values)?),

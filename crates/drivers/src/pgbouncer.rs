@@ -99,7 +99,7 @@ fn hold(values: &Values) -> Result<bool> {
         };
         let own = Vec::from_iter(console.databases(&names)?.into_iter().filter(may_hold).map(|one| one.name));
         values.get("hold").clone_into(&mut record.hold);
-        record.follower = Some(start_timer(values, "follow")?);
+        record.follower = Some(program::detach("pgbouncer", "follow", values)?);
         begin_hold(values, &mut record, own)?;
     }
     Ok(record.timer.is_some() && console.pause(&record.held)?)
@@ -107,12 +107,8 @@ fn hold(values: &Values) -> Result<bool> {
 
 fn begin_hold(values: &Values, record: &mut Record, databases: Vec<String>) -> Result<()> {
     record.held.extend(databases);
-    record.timer = Some(start_timer(values, "expire")?);
+    record.timer = Some(program::detach("pgbouncer", "expire", values)?);
     record.save()
-}
-
-fn start_timer(values: &Values, verb: &str) -> Result<u32> {
-    program::detach("pgbouncer", verb, values)
 }
 
 fn release(console: &Console<'_>, record: &mut Record) -> Result<()> {

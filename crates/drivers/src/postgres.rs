@@ -59,6 +59,7 @@ use anyhow::Result;
 pub(crate) use self::session::{Reception, try_as_client};
 use self::side::Side;
 use crate::call::{Outputs, Values};
+use crate::complete_status;
 use crate::exit::refuse;
 use crate::host::boot_guard;
 use crate::host::owner::as_agent;
@@ -75,11 +76,7 @@ pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
         _ => None,
     };
     match verb {
-        "status" => {
-            let outputs = status::status(side)?;
-            monitor::provide("postgres", &side.values, &outputs);
-            return Ok(crate::relays::with_listeners(outputs));
-        }
+        "status" => return Ok(complete_status("postgres", &side.values, status::status(side)?)),
         "monitor" => monitor::serve(&side.values, || Ok(()), |()| status::activity(side))?,
         "examine" => return examine::examine(side),
         "follow" => return follow::follow(side),

@@ -36,6 +36,7 @@ pub(crate) use self::connection::Connection;
 use self::session::Session;
 use self::side::Side;
 use crate::call::{Outputs, Values};
+use crate::complete_status;
 use crate::exit::refuse;
 use crate::host::boot_guard;
 use crate::host::daemon::Daemon;
@@ -45,13 +46,9 @@ pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
     let side = &Side::find(values)?;
     match verb {
         "status" if side.values.is_watching() => {
-            return watch::status(side).map(crate::relays::with_listeners);
+            return Ok(complete_status("redis", &side.values, watch::status(side)?));
         }
-        "status" => {
-            let outputs = status::status(side)?;
-            monitor::provide("redis", &side.values, &outputs);
-            return Ok(crate::relays::with_listeners(outputs));
-        }
+        "status" => return Ok(complete_status("redis", &side.values, status::status(side)?)),
         "monitor" => monitor::serve(&side.values, || Session::local(side), status::activity)?,
         "examine" => return Ok(crate::findings::outputs(&side.values, examine::find(side)?)),
         "start" => side.start()?,

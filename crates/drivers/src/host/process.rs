@@ -1,5 +1,6 @@
 //! The processes of a server.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -112,9 +113,10 @@ impl Process {
     }
 
     /// Only root and its own user can see its environment.
-    pub(crate) fn variable(self, name: &str) -> Option<String> {
+    pub(crate) fn variables(self) -> BTreeMap<String, String> {
         let all = as_agent(|| self.read("environ"));
-        all.split('\0').find_map(|pair| Some(pair.strip_prefix(name)?.strip_prefix('=')?.to_owned()))
+        let pairs = all.split('\0').filter_map(|pair| pair.split_once('='));
+        pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
     }
 
     pub(crate) fn arguments(self) -> Vec<String> {

@@ -34,10 +34,10 @@ pub(crate) fn detach(driver: &str, verb: &str, values: &Values) -> Result<u32> {
 
 /// Whether `detach` would start the same process again. It would not after an upgrade, or with a new password.
 pub(crate) fn is_current(process: Process, values: &Values) -> bool {
-    // In a container, even root may lack the right to look at it.
-    let is_hidden = process.variable("BATON_OUTPUT").is_none();
-    let has_value = |(name, value): (&String, &String)| process.variable(name).as_ref() == Some(value);
-    is_hidden || process.runs_own_file() && detached_variables(values).all(has_value)
+    let variables = process.variables();
+    let has_value = |(name, value): (&String, &String)| variables.get(name) == Some(value);
+    // In a container, even root may lack the right to read its variables.
+    variables.is_empty() || process.runs_own_file() && detached_variables(values).all(has_value)
 }
 
 fn detached_variables(values: &Values) -> impl Iterator<Item = (&String, &String)> {

@@ -7,9 +7,10 @@ use rustix::time::{ClockId, clock_gettime};
 
 use super::console::Console;
 use super::record::Record;
-use super::{included, lead, start_timer};
+use super::{included, lead};
 use crate::call::{Address, Values};
 use crate::host::owner::as_agent;
+use crate::host::program;
 use crate::postgres::{Reception, try_as_client};
 use crate::runtime::holds_within;
 
@@ -26,7 +27,7 @@ pub(super) fn boot_ms() -> u64 {
 pub(super) fn start(values: &Values) -> Result<()> {
     Console::enter(values)?;
     let mut record = Record::lock(values)?;
-    record.follower = Some(start_timer(values, "follow")?);
+    record.follower = Some(program::detach("pgbouncer", "follow", values)?);
     record.save()
 }
 

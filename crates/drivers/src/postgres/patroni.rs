@@ -23,9 +23,10 @@ use baton_plan::managed::{NEXT_LEADER, REMAINS};
 pub(super) use self::examine::describe;
 use super::side::Side;
 use crate::call::{Address, Outputs, Values};
+use crate::complete_status;
 use crate::exit::refuse;
 use crate::host::boot_guard;
-use crate::{monitor, rescue};
+use crate::rescue;
 
 /// Those of `patroni.yaml` that `postgres.yaml` lacks.
 const DEFAULTS: [(&str, &str); 1] = [("api-port", "8008")];
@@ -34,11 +35,7 @@ pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
     let side = &Side::enter(values.with_defaults(&DEFAULTS))?;
     let _lock = if matches!(verb, "stop" | "follow") { rescue::lock(&side.data)? } else { None };
     match verb {
-        "status" => {
-            let outputs = status::status(side)?;
-            monitor::provide("postgres", &side.values, &outputs);
-            return Ok(crate::relays::with_listeners(outputs));
-        }
+        "status" => return Ok(complete_status("postgres", &side.values, status::status(side)?)),
         "examine" => return Ok(crate::findings::outputs(&side.values, examine::find(side)?)),
         "stop" => return hold::stop(side),
         "follow" => return hold::follow(side),

@@ -71,7 +71,7 @@ fn of_server(side: &Side) -> Result<Vec<Finding>> {
     let session = Session::local(side)??;
     let is_peer = |host: &String| addresses(side, PEERS).iter().any(|peer| is_same_host(&peer.host, host));
     let is_in_pod =
-        process(side).is_some_and(|patroni| patroni.variable("KUBERNETES_SERVICE_HOST").is_some());
+        process(side).is_some_and(|patroni| patroni.variables().contains_key("KUBERNETES_SERVICE_HOST"));
     let all = [
         when(
             !session.get::<bool>(USES_SOCKET)?,
