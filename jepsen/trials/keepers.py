@@ -332,7 +332,7 @@ def a_clone_stays_closed_while_its_original_reaches_only_the_other_keeper(pair: 
 
 
 def a_disk_in_another_machine_stays_closed(pair: Pair) -> None:
-    """No keeper answers it, so only the network cards tell it from a reboot."""
+    """Its original does not run, so only the network cards tell it from a reboot."""
     command = pair.world.commands["keeper", "west"]
     for address, is_another in (("a", False), ("b", True)):
         for name, text in (("device", ""), ("addr_assign_type", "0"), ("address", address)):

@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use baton_plan::stored::since_6;
 use serde::{Deserialize, Serialize};
 
+use crate::clones::Doubt;
 use crate::lease::Lease;
 use crate::permit::{Grant, Permit};
-use crate::report::{Doubt, Fault, Lapse, Report, Status};
+use crate::report::{Fault, Lapse, Report, Status};
 use crate::sides::{PerSide, Side, Sides, region_of};
 use crate::{CONFIRM_TIMEOUT_MS, HEARD_TIMEOUT_MS, MARGIN_MS, RENEW_INTERVAL_MS};
 

@@ -5,10 +5,12 @@
 //! | What do keepers and the leader tell each other? | `permit`, `report` |
 //! | When does a keeper open its ports, and what does it promise? | `keeper` |
 //! | What has the leader promised, and what does it write to the log? | `leader` |
+//! | Which requests may come from a clone of a keeper? | `clones` |
 //! | When does a permit end, and who gets the next one? | `lease` |
 //!
 //! Types with `Serialize` are stored since cluster version 5, and sent as JSON. Keep the names and the order of their fields.
 
+mod clones;
 mod keeper;
 mod leader;
 mod lease;
@@ -16,11 +18,12 @@ mod permit;
 mod report;
 mod sides;
 
+pub use clones::{Doubt, Processes};
 pub use keeper::{Answers, Gate, Keeper};
 pub use leader::{Leader, Observation, Promises};
 pub use lease::{Lease, Ports, Progress};
 pub use permit::{Grant, KeeperId, Permit};
-pub use report::{Coverage, Doubt, Fault, Lapse, Opening, Report, Status};
+pub use report::{Coverage, Fault, Lapse, Opening, Report, Status};
 pub use sides::{PerSide, Side, Sides, member_name, region_of};
 
 /// How often a keeper asks the leader and the other keepers.

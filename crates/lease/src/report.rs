@@ -6,11 +6,7 @@ use baton_plan::since::Rules;
 use baton_plan::stored::{since_6, since_8};
 use serde::{Deserialize, Serialize};
 
-use crate::RENEW_INTERVAL_MS;
 use crate::permit::{Grant, KeeperId, Permit};
-
-/// A keeper that runs has asked within this time, even if one request was lost.
-const CONTEST_MS: u64 = RENEW_INTERVAL_MS * 5 / 2;
 
 /// The facts about a keeper that rarely change. The log has them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -155,52 +151,6 @@ pub struct Report {
     /// The journal and the process of each other keeper that it has just answered, unless that one is new.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub answered: Vec<(String, u64)>,
-}
-
-/// Why a source neither notes nor answers a report.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Doubt {
-    /// The source has only just started, so it would not know of an original.
-    TooEarly,
-    /// Another process has just used the same journal.
-    Contested,
-}
-
-impl Report {
-    /// Whether it may come from a clone, or from an original whose clone has been opened in its absence.
-    /// `heard` are the source's last reports of the same lease, each with its age.
-    pub fn doubt(&self, heard: &[(u64, &Report)], listened_ms: u64) -> Option<Doubt> {
-        let own = &self.status.keeper;
-        // An open keeper must not wait for the process before its restart. An earlier release names no process.
-        let is_rival = |(journal, process): &(String, u64)| {
-            *journal == own.journal
-                && if self.is_new { *process != self.process } else { (1..*process).contains(&self.process) }
-        };
-        // The rival may reach only the other keepers, and they renew its lease.
-        let shows_rival = |other: &Report| {
-            (self.is_new || !other.is_new) && is_rival(&other.sender()) || other.answered.iter().any(is_rival)
-        };
-        if recent(heard).any(shows_rival) {
-            Some(Doubt::Contested)
-        } else {
-            let is_known = heard.iter().any(|(_, other)| other.status.keeper.region == own.region);
-            (self.is_new && !is_known && listened_ms < CONTEST_MS / 2).then_some(Doubt::TooEarly)
-        }
-    }
-
-    /// Takes the last reports that its keeper has answered, each with its age.
-    pub fn note_answered(&mut self, heard: &[(u64, &Report)]) {
-        self.answered = recent(heard).filter(|other| !other.is_new).map(Report::sender).collect();
-    }
-
-    fn sender(&self) -> (String, u64) {
-        (self.status.keeper.journal.clone(), self.process)
-    }
-}
-
-fn recent<'a>(heard: &'a [(u64, &Report)]) -> impl Iterator<Item = &'a Report> {
-    heard.iter().filter(|(age_ms, _)| *age_ms < CONTEST_MS).map(|(_, report)| *report)
 }
 
 /// A time in which nobody renewed the holder's permit. In [`Report::lapses`], its ports were closed for all of it.

@@ -191,6 +191,27 @@ fn an_original_that_returns_gets_no_answer_once_its_clone_has_been_opened() {
 }
 
 #[test]
+fn a_keeper_refuses_an_original_after_its_open_clone_has_ended() {
+    let Pair { keepers, hosts, now_ms, .. } = Pair::new();
+    let report = |(process, is_new)| {
+        let mut report = keepers[EAST].report(hosts[EAST].clone(), now_ms);
+        (report.process, report.is_new) = (process, is_new);
+        report
+    };
+    for (story, answered, asking, doubt) in [
+        ("an open clone", [(7, false), (9, false), (9, false)], 7, Some(Doubt::Contested)),
+        ("a clone with an earlier clock", [(7, false), (7, false), (5, false)], 7, Some(Doubt::Contested)),
+        ("a clone that has never been open", [(7, false), (9, true), (9, true)], 7, None),
+        ("a restart", [(7, false), (9, true), (9, false)], 9, None),
+        ("a downgrade", [(0, false), (0, false), (9, false)], 0, None),
+    ] {
+        let mut processes = Processes::default();
+        answered.into_iter().for_each(|one| processes.note(&report(one)));
+        assert_eq!(processes.doubt(&report((asking, false))), doubt, "{story}");
+    }
+}
+
+#[test]
 fn a_closed_stranger_does_not_outweigh_the_keeper_that_hears_the_holder() {
     let Pair { mut leader, lease, keepers, hosts, now_ms, .. } = Pair::new();
     let now_ms = now_ms + 60_000;

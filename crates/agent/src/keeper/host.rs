@@ -12,7 +12,7 @@ use baton_lease::region_of;
 use super::lapses::Lapses;
 use super::listeners::{covers, judge_coverage};
 use super::processes::{self, Standby};
-use super::replica::{self, Sight};
+use super::replica::{self, ServerState};
 use super::side::Side;
 use super::{RENEW_INTERVAL, Shared, log_failure};
 use crate::os::connections::{self, Connection};
@@ -89,10 +89,11 @@ fn check_servers(shared: &Shared, senders: &mut Senders) -> anyhow::Result<()> {
         (service.clone(), region_of(&side.keeper.id().region).to_owned(), side.replica_port())
     }));
     for (service, region, port) in replicas {
-        let sight =
-            port.map_or(Sight::Idle, |port| replica::look((&service, &region), port, &listeners, &processes));
+        let state = port.map_or(ServerState::Idle, |port| {
+            replica::check_server((&service, &region), port, &listeners, &processes)
+        });
         if let Some(side) = shared.sides().get_mut(&service) {
-            log_failure(&service, side.note_sight(sight));
+            log_failure(&service, side.note_server_state(state));
         }
     }
 

@@ -7,9 +7,9 @@ use baton_drivers::monitor::{self, Activity};
 use super::processes::Process;
 use crate::os::connections::Connection;
 
-/// What one look at a server shows.
+/// The result of one check of a server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Sight {
+pub(super) enum ServerState {
     Shows(Activity),
     /// It does not listen, or it is PostgreSQL and takes no writes.
     Idle,
@@ -29,11 +29,11 @@ pub(super) enum Replica {
 }
 
 impl Replica {
-    pub(super) fn after(self, port: u16, sight: Sight) -> Replica {
-        match (self, sight) {
+    pub(super) fn after(self, port: u16, state: ServerState) -> Replica {
+        match (self, state) {
             (Replica::Released, _) => self,
-            (_, Sight::Shows(Activity::Replicates)) => Replica::Replicating(port),
-            (Replica::Replicating(_), Sight::Shows(Activity::Writes)) => Replica::Promoted(port),
+            (_, ServerState::Shows(Activity::Replicates)) => Replica::Replicating(port),
+            (Replica::Replicating(_), ServerState::Shows(Activity::Writes)) => Replica::Promoted(port),
             _ => self,
         }
     }
@@ -55,42 +55,42 @@ impl Replica {
 }
 
 /// After a boot, a side has no monitor until a leader has asked for its `status`. The titles of PostgreSQL's processes need none.
-pub(super) fn look(
+pub(super) fn check_server(
     (service, region): (&str, &str),
     port: u16,
     listeners: &[Connection],
     processes: &[Process],
-) -> Sight {
+) -> ServerState {
     let Some(listener) = listeners.iter().find(|listener| listener.local.port() == port) else {
-        return Sight::Idle;
+        return ServerState::Idle;
     };
     let activity = monitor::ask(service, region, listener.user);
-    activity.map_or_else(|| read_titles(port, listener.user, processes), Sight::Shows)
+    activity.map_or_else(|| read_titles(port, listener.user, processes), ServerState::Shows)
 }
 
 /// The port must belong to the only PostgreSQL server of its user, because the keeper may not see who has a socket.
-fn read_titles(port: u16, user: u32, processes: &[Process]) -> Sight {
+fn read_titles(port: u16, user: u32, processes: &[Process]) -> ServerState {
     let own = processes.iter().filter(|process| process.user == user);
     let counts = |job: &&str| {
         ["background writer", "walwriter", "walreceiver"].iter().any(|name| job.starts_with(name))
     };
     let jobs =
         own.filter_map(|process| process.postgres_job().filter(counts).filter(|_| process.shares_network()));
-    match sight_of(&Vec::from_iter(jobs)) {
-        Sight::Shows(Activity::Writes) if !is_postgres(port) => Sight::Hidden,
-        sight => sight,
+    match state_of(&Vec::from_iter(jobs)) {
+        ServerState::Shows(Activity::Writes) if !is_postgres(port) => ServerState::Hidden,
+        state => state,
     }
 }
 
-fn sight_of(jobs: &[&str]) -> Sight {
+fn state_of(jobs: &[&str]) -> ServerState {
     if jobs.iter().filter(|job| **job == "background writer").count() != 1 {
-        Sight::Hidden
+        ServerState::Hidden
     } else if jobs.contains(&"walwriter") {
-        Sight::Shows(Activity::Writes)
+        ServerState::Shows(Activity::Writes)
     } else if jobs.iter().any(|job| job.starts_with("walreceiver")) {
-        Sight::Shows(Activity::Replicates)
+        ServerState::Shows(Activity::Replicates)
     } else {
-        Sight::Idle
+        ServerState::Idle
     }
 }
 
@@ -103,23 +103,24 @@ fn is_postgres(port: u16) -> bool {
 #[cfg(test)]
 mod tests {
     use super::Activity::{Replicates, Writes};
-    use super::Sight::{Hidden, Idle, Shows};
+    use super::ServerState::{Hidden, Idle, Shows};
     use super::*;
 
     #[test]
     fn only_a_single_server_shows_its_activity() {
         let replica = ["background writer", "startup recovering 0001", "walreceiver streaming 0/3000148"];
         let primary = ["background writer", "walwriter"];
-        assert_eq!(sight_of(&replica), Shows(Replicates));
-        assert_eq!(sight_of(&primary), Shows(Writes));
-        assert_eq!(sight_of(&replica[..2]), Idle);
-        assert_eq!(sight_of(&[&replica[..], &primary].concat()), Hidden);
+        assert_eq!(state_of(&replica), Shows(Replicates));
+        assert_eq!(state_of(&primary), Shows(Writes));
+        assert_eq!(state_of(&replica[..2]), Idle);
+        assert_eq!(state_of(&[&replica[..], &primary].concat()), Hidden);
     }
 
     #[test]
     fn a_server_is_promoted_only_if_it_has_replicated_and_no_person_has_opened_it() {
-        let play =
-            |first, seen: &[Sight]| seen.iter().fold(first, |last: Replica, sight| last.after(1, *sight));
+        let play = |first, seen: &[ServerState]| {
+            seen.iter().fold(first, |last: Replica, state| last.after(1, *state))
+        };
         let promotion = [Shows(Replicates), Idle, Shows(Writes), Hidden];
         assert_eq!(play(Replica::Unseen, &promotion), Replica::Promoted(1));
         assert_eq!(play(Replica::Unseen, &promotion[1..]), Replica::Unseen);

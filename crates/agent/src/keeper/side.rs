@@ -11,8 +11,8 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use baton_lease::{
-    Answers, Coverage, Fault, Gate, Grant, HEARD_TIMEOUT_MS, Keeper, KeeperId, Permit, RENEW_INTERVAL_MS,
-    Report, Status, region_of,
+    Answers, Coverage, Fault, Gate, Grant, HEARD_TIMEOUT_MS, Keeper, KeeperId, Permit, Processes,
+    RENEW_INTERVAL_MS, Report, Status, region_of,
 };
 use baton_plan::duration::describe;
 use baton_storage::log::random_id;
@@ -68,8 +68,7 @@ pub(super) struct Side {
     peers_ms: BTreeMap<String, u64>,
     /// The last request of each other keeper that it has answered, and when.
     requests: BTreeMap<String, (u64, Report)>,
-    /// For the journal of each other keeper: the last two processes that were open when it answered them, the newer one last.
-    processes: BTreeMap<String, [u64; 2]>,
+    processes: Processes,
     /// Tells this process from one with a copy of its journal.
     process: u64,
     /// The side has been closed since this process started.
@@ -187,7 +186,7 @@ impl Side {
             answered_ms: [None; 2],
             peers_ms: BTreeMap::new(),
             requests: BTreeMap::new(),
-            processes: BTreeMap::new(),
+            processes: Processes::default(),
             process: 0,
             is_new: false,
             contested_ms: None,

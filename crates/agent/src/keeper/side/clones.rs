@@ -10,12 +10,9 @@ use crate::keeper::origin::renounced;
 const COPY_MS: u64 = 8000;
 
 impl Side {
-    /// Whether this request may come from a clone of another keeper. A process that asks after its successor was open has had a clone.
+    /// Whether this request may come from a clone of another keeper.
     pub(in crate::keeper) fn doubt(&self, asking: &Report) -> Option<Doubt> {
-        match self.processes.get(&asking.status.keeper.journal) {
-            Some([replaced @ (1..), _]) if *replaced == asking.process => Some(Doubt::Contested),
-            _ => asking.doubt(&self.heard(), now_ms() - self.started_ms),
-        }
+        self.processes.doubt(asking).or_else(|| asking.doubt(&self.heard(), now_ms() - self.started_ms))
     }
 
     /// The last requests of the other keepers, each with its age.
@@ -28,10 +25,7 @@ impl Side {
         let Some(permit) = self.keeper.answer(&asking, now_ms()) else {
             return self.keeper.answer_copy(&asking);
         };
-        let known = self.processes.entry(asking.status.keeper.journal.clone()).or_default();
-        if !asking.is_new && known[1] != asking.process {
-            *known = [known[1], asking.process];
-        }
+        self.processes.note(&asking);
         self.requests.insert(asking.status.keeper.region.clone(), (now_ms(), asking));
         Some(permit)
     }

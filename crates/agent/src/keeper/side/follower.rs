@@ -4,10 +4,10 @@ use baton_lease::{Gate, Grant, Permit};
 
 use super::{Side, Source};
 use crate::keeper::now_ms;
-use crate::keeper::replica::{Replica, Sight};
+use crate::keeper::replica::{Replica, ServerState};
 
 /// A monitor needs this time to log in to a server that has started.
-const HIDDEN_MS: u64 = 3000;
+const HIDDEN_TIMEOUT_MS: u64 = 3000;
 
 impl Side {
     /// Whether a permit opens its server for reading only.
@@ -27,7 +27,7 @@ impl Side {
 
     /// Why its replica must be closed: it has become a primary without the permit, or nobody would notice that.
     pub(super) fn replica_danger(&self) -> Option<&'static str> {
-        let is_hidden = self.hidden_ms.is_some_and(|since_ms| now_ms() >= since_ms + HIDDEN_MS);
+        let is_hidden = self.hidden_ms.is_some_and(|since_ms| now_ms() >= since_ms + HIDDEN_TIMEOUT_MS);
         match self.replica {
             Replica::Promoted(_) => Some("it was promoted outside of Baton"),
             Replica::Replicating(_) if is_hidden && !self.hears(Source::Leader) => {
@@ -37,10 +37,10 @@ impl Side {
         }
     }
 
-    pub(in crate::keeper) fn note_sight(&mut self, sight: Sight) -> anyhow::Result<()> {
-        self.hidden_ms = (sight == Sight::Hidden).then(|| self.hidden_ms.unwrap_or_else(now_ms));
+    pub(in crate::keeper) fn note_server_state(&mut self, state: ServerState) -> anyhow::Result<()> {
+        self.hidden_ms = (state == ServerState::Hidden).then(|| self.hidden_ms.unwrap_or_else(now_ms));
         self.set_replica(match self.replica_port() {
-            Some(port) => self.replica.after(port, sight),
+            Some(port) => self.replica.after(port, state),
             None if self.replica == Replica::Released => self.replica,
             None => Replica::Unseen,
         });
