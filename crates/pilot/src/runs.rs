@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use baton_engine::managed::{Commits, EndedTask, EntryPoint, Role, Task};
+use baton_engine::managed::{Commits, EndedTask, EntryPoint, Role, SideState, Task};
 use baton_plan::managed::Job;
 
 use crate::facts::{Facts, MINUTE_MS};
@@ -31,28 +31,30 @@ impl<'a> Facts<'a> {
     }
 
     /// Whether the former primary has come back since this failover began, with at least the data of its successor.
-    pub(crate) fn has_returned(&self, Task { from, side, began_ms, may_yield, .. }: &Task) -> bool {
-        let Some(former) = self.service.record.sides.get(from).filter(|_| *may_yield && from != side) else {
-            return false;
-        };
-        let is_back =
-            self.is_running(from) || self.is(from, Role::Stopped) && former.restarted_ms > *began_ms;
-        is_back
-            && self.answers(from)
-            && self.service.record.has_lineage(from)
-            && former.position() >= self.side(side).position()
+    pub(crate) fn has_returned(&self, task @ Task { from, side, .. }: &Task) -> bool {
+        self.former_primary(task).is_some_and(|former| {
+            let is_back =
+                self.is_running(from) || self.is(from, Role::Stopped) && former.restarted_ms > task.began_ms;
+            is_back
+                && self.answers(from)
+                && self.service.record.has_lineage(from)
+                && former.position() >= self.side(side).position()
+        })
     }
 
     /// Whether the primary came back during a failover that has failed within the last minute.
     pub(crate) fn has_outlived_failover(&self) -> bool {
         let last = self.ended().iter().rfind(|one| one.task.job == Job::Move);
-        last.filter(|one| one.has_failed() && self.now_ms < one.ended_ms + MINUTE_MS).is_some_and(|one| {
-            let Task { from, began_ms, may_yield, .. } = &one.task;
-            *may_yield
-                && from == self.primary
-                && one.task.side != *from
-                && self.side(from).restarted_ms > *began_ms
+        let recent = last.filter(|one| one.has_failed() && self.now_ms < one.ended_ms + MINUTE_MS);
+        recent.is_some_and(|EndedTask { task, .. }| {
+            task.from == self.primary
+                && self.former_primary(task).is_some_and(|former| former.restarted_ms > task.began_ms)
         })
+    }
+
+    /// The side that a failover leaves, if the failover ends when that side returns.
+    fn former_primary(&self, task: &Task) -> Option<&'a SideState> {
+        self.service.record.sides.get(&task.from).filter(|_| task.may_yield && task.from != task.side)
     }
 
     /// Whether `route` has succeeded for the primary and still leads there, if the service has that command.
