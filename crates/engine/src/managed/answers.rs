@@ -123,7 +123,7 @@ impl ManagedState {
         }
         if is_primary {
             if let Some(pause) = self.ended_pause.take_if(|_| status.lineage.is_some())
-                && self.has_other_database()
+                && self.has_other_database(region)
             {
                 self.pause = Some(pause);
             }

@@ -409,9 +409,9 @@ impl ManagedState {
         Some(&self.promotion.as_ref()?.former_primary)
     }
 
-    /// Whether the last answer of the primary was that of another database, as after an upgrade.
-    pub fn has_other_database(&self) -> bool {
-        let status = self.primary.as_ref().and_then(|primary| self.sides.get(primary)?.status.as_ref());
+    /// Whether the last answer of a side was that of another database, as after an upgrade.
+    pub fn has_other_database(&self, region: &str) -> bool {
+        let status = self.sides.get(region).and_then(|side| side.status.as_ref());
         let known = status.filter(|status| status.lineage.is_some()).zip(self.history.lineage.as_ref());
         self.promotion.is_none() && known.is_some_and(|(status, lineage)| !status.is_related_to(lineage))
     }

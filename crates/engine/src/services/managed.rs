@@ -122,8 +122,8 @@ impl<'a> ManagedService<'a> {
 
     /// The primary, if it has got another database during a pause. Only a person knows which side counts then.
     pub fn replaced_primary(&self) -> Option<&'a str> {
-        let is_replaced = self.record.pause.is_some() && self.record.has_other_database();
-        self.primary().filter(|_| is_replaced && self.rules.notices_other_database())
+        let is_paused = self.record.pause.is_some() && self.rules.notices_other_database();
+        self.primary().filter(|primary| is_paused && self.record.has_other_database(primary))
     }
 
     /// The sides whose `release` is due, each with its last failure. The primary comes last, because its copies use its slots.
