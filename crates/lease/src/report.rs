@@ -46,6 +46,9 @@ pub struct Status {
     /// Its server was a replica, and has become a primary without the permit.
     #[serde(default, with = "since_8")]
     pub is_promoted: bool,
+    /// Its server was a replica, and it would not notice a promotion.
+    #[serde(default, with = "since_8")]
+    pub is_hidden: bool,
 }
 
 impl Status {
@@ -61,7 +64,9 @@ impl Status {
 
     /// Drops what the log cannot store under these rules.
     pub fn drop_newer_facts(&mut self, rules: Rules) {
-        self.is_promoted &= rules.hears_promotions();
+        if !rules.hears_promotions() {
+            (self.is_promoted, self.is_hidden) = (false, false);
+        }
         if !rules.heeds_keeper_problems() {
             (self.coverage, self.fault, self.retained, self.missed, self.supports_more_sides) =
                 Default::default();

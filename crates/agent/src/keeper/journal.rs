@@ -21,6 +21,7 @@ use serde::{Deserialize, Serialize};
 use super::lapses::Lapses;
 use super::listeners::{covers, find_unlisted};
 use super::origin::Origin;
+use super::replica::Replica;
 use super::table::Table;
 use super::{Config, explain_kernel_error, now_ms};
 
@@ -151,13 +152,13 @@ impl Files {
         }
     }
 
-    pub(super) fn read_replica(&self) -> Option<u16> {
-        fs::read_to_string(&self.replica).ok()?.parse().ok()
+    pub(super) fn read_replica(&self) -> Option<Replica> {
+        serde_json::from_slice(&fs::read(&self.replica).ok()?).ok()
     }
 
-    pub(super) fn write_replica(&self, port: Option<u16>) -> io::Result<()> {
-        match port {
-            Some(port) => overwrite(&self.replica, port.to_string().as_bytes()).map(drop),
+    pub(super) fn write_replica(&self, replica: Option<Replica>) -> io::Result<()> {
+        match replica {
+            Some(replica) => overwrite(&self.replica, &serde_json::to_vec(&replica)?).map(drop),
             None => fs::remove_file(&self.replica),
         }
     }

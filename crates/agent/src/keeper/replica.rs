@@ -3,6 +3,7 @@
 use std::fs;
 
 use baton_drivers::monitor::{self, Activity};
+use serde::{Deserialize, Serialize};
 
 use super::processes::Process;
 use crate::os::connections::Connection;
@@ -18,7 +19,7 @@ pub(super) enum ServerState {
 }
 
 /// What the keeper knows of its server since the side became a follower. The number is the server's port.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Replica {
     /// It has not received a log. A logical replica writes all the time.
     Unseen,
@@ -47,6 +48,11 @@ impl Replica {
             Replica::Replicating(port) | Replica::Promoted(port) => Some(port),
             Replica::Unseen | Replica::Released => None,
         }
+    }
+
+    /// What a keeper must still know after its restart.
+    pub(super) fn lasting(self) -> Option<Replica> {
+        self.port().map(|_| self)
     }
 
     pub(super) fn is_promoted(self) -> bool {

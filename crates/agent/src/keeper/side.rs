@@ -135,7 +135,7 @@ impl Side {
         }
         tracing::info!(service, gate = ?setting.0, ports = ?journal.protected, "protects");
         let (lapses, is_open) = (files.read_lapses().unwrap_or_default(), table.is_open().unwrap_or(true));
-        let replica = files.read_replica().map_or(Replica::Unseen, Replica::Replicating);
+        let replica = files.read_replica().unwrap_or(Replica::Unseen);
         let (table, files) = (Some(table), Some(files));
         let mut side = Side {
             table,
@@ -401,7 +401,8 @@ impl Side {
             now_ms() > self.peers_ms.get(region).unwrap_or(&self.started_ms) + HEARD_TIMEOUT_MS
         };
         host.missed = self.keeper.peers().map(|peer| peer.region.clone()).filter(is_missed).collect();
-        (host.misses_peer, host.is_promoted) = (!host.missed.is_empty(), self.replica.is_promoted());
+        host.misses_peer = !host.missed.is_empty();
+        (host.is_promoted, host.is_hidden) = (self.replica.is_promoted(), self.is_hidden());
         let mut report = self.keeper.report(host, now_ms());
         (report.process, report.is_new) = (self.process, self.is_new);
         report.note_answered(&self.heard());

@@ -27,14 +27,18 @@ impl Side {
 
     /// Why its replica must be closed: it has become a primary without the permit, or nobody would notice that.
     pub(super) fn replica_danger(&self) -> Option<&'static str> {
-        let is_hidden = self.hidden_ms.is_some_and(|since_ms| now_ms() >= since_ms + HIDDEN_TIMEOUT_MS);
-        match self.replica {
-            Replica::Promoted(_) => Some("it was promoted outside of Baton"),
-            Replica::Replicating(_) if is_hidden && !self.hears(Source::Leader) => {
-                Some("neither its monitor nor a leader would notice a promotion")
-            }
-            _ => None,
+        if self.replica.is_promoted() {
+            Some("it was promoted outside of Baton")
+        } else {
+            (self.is_hidden() && !self.hears(Source::Leader))
+                .then_some("neither its monitor nor a leader would notice a promotion")
         }
+    }
+
+    /// Whether it can no longer see the role of a server that has been a replica.
+    pub(super) fn is_hidden(&self) -> bool {
+        matches!(self.replica, Replica::Replicating(_))
+            && self.hidden_ms.is_some_and(|since_ms| now_ms() >= since_ms + HIDDEN_TIMEOUT_MS)
     }
 
     pub(in crate::keeper) fn note_server_state(&mut self, state: ServerState) -> anyhow::Result<()> {
@@ -56,8 +60,8 @@ impl Side {
     }
 
     fn set_replica(&mut self, replica: Replica) {
-        if std::mem::replace(&mut self.replica, replica).port() != replica.port()
-            && let Some(Err(error)) = self.files.as_ref().map(|files| files.write_replica(replica.port()))
+        if std::mem::replace(&mut self.replica, replica).lasting() != replica.lasting()
+            && let Some(Err(error)) = self.files.as_ref().map(|files| files.write_replica(replica.lasting()))
         {
             tracing::warn!(service = self.service, %error, "cannot note whether its server is a replica");
         }
