@@ -314,6 +314,38 @@ def promoted_in_a_pause(shop: Shop) -> None:
 
 
 @group.trial(REWINDS)
+def an_empty_cluster_in_the_place_of_the_replica(shop: Shop) -> None:
+    """It looks like a promotion. A person who follows Baton's next step must not end up with the empty database."""
+    shop.manage()
+    wait_for("a keeper that has seen the replica", (ROOT / "keeper-west/shop.replica").exists)
+    shop.cluster.baton("service", "pause", "shop")
+    for server in (shop.east, shop.west):
+        server.control("stop")
+    shutil.rmtree(shop.west.data)
+    shop.west.create("unix_socket_directories='@postgres'")
+    shop.await_page("west has another database, which may be empty")
+    assert "next: baton service move" not in shop.cluster.baton("service", "show", "shop")
+    shop.west.stop()
+    shutil.rmtree(shop.west.data)
+    shop.cluster.baton("service", "discard", "shop", "west", "--reason", "it was empty")
+    shop.cluster.baton("service", "resume", "shop")
+
+
+@group.trial(REWINDS)
+def a_new_keeper_in_a_pause(shop: Shop) -> None:
+    """The keeper of the primary loses its journal. Only one command lets the clients in again, and `status` names it."""
+    shop.manage()
+    shop.cluster.baton("service", "pause", "shop")
+    shop.world.kill("keeper", "east")
+    shutil.rmtree(ROOT / "keeper-east")
+    shop.world.spawn("keeper", "east")
+    shop.await_page("has a new journal or name")
+    assert "next: baton service set shop east active" in shop.cluster.baton("status")
+    shop.cluster.baton("service", "set", "shop", "east", "active", "--reason", "its disk was replaced")
+    shop.cluster.baton("service", "resume", "shop")
+
+
+@group.trial(REWINDS)
 def promoted_long_before_the_primary_crashes(shop: Shop) -> None:
     """East has served since, so Baton starts it again without a person."""
     shop.manage()

@@ -92,6 +92,38 @@ def without_a_monitor(store: Store[Daemon]) -> None:
     assert not PAGES.exists(), PAGES.read_text()
 
 
+def without_an_agent(store: Store[Daemon]) -> None:
+    """Only the keeper knows of the promotion. It loses its monitor, restarts, and reaches the leader."""
+    begin(store)
+    monitor = await_monitor()
+    local = Client(store.world, [store.west], "west", is_witness=True)
+    wait_for("a refusal by the replica", lambda: local.errors)
+    store.world.kill("agent", "west")
+    store.west.promote()
+    store.await_page("west was promoted outside of Baton, and is fenced")
+    send([monitor], signal.SIGKILL)
+    store.world.kill("keeper", "west")
+    wait_for("a missing keeper", lambda: "west missing" in store.cluster.baton("service", "show", "shop"))
+    store.world.spawn("keeper", "west")
+    wait_for("its report", lambda: "promoted outside of Baton" in store.cluster.baton("service", "show", "shop"))
+    assert "west closed" in store.cluster.baton("service", "show", "shop")
+    local.turn.acquire()
+    store.world.spawn("agent", "west")
+    store.await_page("no failover has accounted for their loss")
+    store.cluster.baton("service", "discard", "shop", "west", "--reason", "a forgotten tool")
+
+
+def without_an_agent_and_a_monitor(store: Store[Daemon]) -> None:
+    """The readers of the replica go on, and a person is called."""
+    begin(store)
+    monitor = await_monitor()
+    store.world.kill("agent", "west")
+    send([monitor], signal.SIGKILL)
+    store.await_page("nothing would fence it after a promotion by hand")
+    assert "west open" in store.cluster.baton("service", "show", "shop")
+    store.world.spawn("agent", "west")
+
+
 def after_an_upgrade(store: Store[Daemon]) -> None:
     """The monitor outlives its agent, and so would keep the earlier program."""
     begin(store)
@@ -111,4 +143,6 @@ add("redis", Redis, redis.NEEDS, Suite.CI)
 add("mysql", MySql, mysql.NEEDS, Suite.SOAK)
 group.add("monitor-after-an-upgrade", after_an_upgrade, Redis, needs=tuple(redis.NEEDS))
 group.add("without-a-monitor", without_a_monitor, Redis, needs=tuple(redis.NEEDS))
+group.add("without-an-agent", without_an_agent, Redis, needs=tuple(redis.NEEDS))
+group.add("without-an-agent-and-a-monitor", without_an_agent_and_a_monitor, Redis, needs=tuple(redis.NEEDS))
 group.add("mysql-only-writable", only_writable, MySql, needs=tuple(mysql.NEEDS))

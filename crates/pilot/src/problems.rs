@@ -17,15 +17,20 @@ use crate::verdict::Why;
 use crate::watch::is_second_primary;
 use crate::{entry_points, examination, restart, traffic};
 
-/// A primary may be without its keeper for this long before that calls a person.
+/// A primary may be without its keeper, or a replica without its agent and its monitor, for this long before that calls a person.
 const UNKEPT_MS: u64 = 30_000;
 
 /// The most urgent first. `why` is the reason of the table's ruling for the service.
 pub(crate) fn find<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
     let (service, name) = (&facts.service, facts.service.name);
+    // A new keeper fences the primary until a person confirms it, so no other step would help.
+    let is_blocked = has_new_keeper(facts, facts.primary) && !service.has_keeper(facts.primary);
+    let (blocking, keepers): (Vec<_>, Vec<_>) = of_keepers(facts)
+        .into_iter()
+        .partition(|one| is_blocked && one.region.as_deref() == Some(facts.primary));
     let mut all = match why {
         Why::Paused if let Some(pause) = &service.record.pause => {
-            return of_pause(facts, pause).into_iter().chain(of_deletion(facts)).collect();
+            return blocking.into_iter().chain(of_pause(facts, pause)).chain(of_deletion(facts)).collect();
         }
         Why::BeingDeleted => {
             vec![concern(
@@ -54,9 +59,7 @@ pub(crate) fn find<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
         // A keeper that is told to protect one port twice does not start.
         return all;
     }
-    all.extend(of_deletion(facts));
-    all.extend(of_keepers(facts));
-    all
+    blocking.into_iter().chain(all).chain(of_deletion(facts)).chain(keepers).collect()
 }
 
 /// What is wrong with a watched service, and what would keep Baton from recovering it. None of that calls a person.
@@ -116,6 +119,7 @@ fn of_servers<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
         all.append(&mut of_canary);
     }
     all.extend(of_sides(facts, facts.others(), own_commits));
+    all.extend(of_sides(facts, facts.others(), unchecked_replica));
     all.extend(of_sides(facts, facts.regions(), verbs::lost_actor));
     all.extend(restart::concern_of(facts));
     all.extend(of_sides(facts, facts.regions(), verbs::failing_verb));
@@ -218,13 +222,7 @@ fn fate(facts: &Facts<'_>) -> &'static str {
 
 fn of_keepers(facts: &Facts<'_>) -> Vec<Concern> {
     let concerns = facts.state.keeper_problems(facts.service.name).into_iter().map(|problem| {
-        let heard = problem.region.as_ref().and_then(|region| facts.service.lease_of(region));
-        let is_replaced = heard.is_some_and(|(lease, side)| {
-            lease
-                .members(side)
-                .iter()
-                .any(|one| lease.seen().keepers[one].is_some() && lease.member_keeper(one).is_none())
-        });
+        let is_replaced = problem.region.as_ref().is_some_and(|region| has_new_keeper(facts, region));
         let mut one =
             concern(is_replaced || has_foreign_permit(facts), problem.what, Next::Command(problem.next));
         if problem.region.as_deref() == Some(facts.primary) && has_left_untimed(facts) {
@@ -234,6 +232,16 @@ fn of_keepers(facts: &Facts<'_>) -> Vec<Concern> {
         Concern { region: problem.region, ..one }
     });
     concerns.collect()
+}
+
+/// Whether the leader hears a keeper of a side that has another journal or name than the one in the lease.
+fn has_new_keeper(facts: &Facts<'_>, region: &str) -> bool {
+    facts.service.lease_of(region).is_some_and(|(lease, side)| {
+        lease
+            .members(side)
+            .iter()
+            .any(|one| lease.seen().keepers[one].is_some() && lease.member_keeper(one).is_none())
+    })
 }
 
 /// Whether the keeper of the primary is away from a host that runs, and has left a lease that cannot run out.
@@ -283,6 +291,26 @@ pub(crate) fn describe(facts: &Facts<'_>, region: &str) -> String {
         }
         _ => service.describe(region, Obstacle::NoAnswer),
     }
+}
+
+/// What the keeper of a replica reports while no agent can check the server.
+fn unchecked_replica(facts: &Facts<'_>, region: &str) -> Option<Concern> {
+    let (service, name, primary) = (&facts.service, facts.service.name, facts.primary);
+    let (lease, side) = service.lease_of(region)?;
+    let keeper = lease.keeper(side).filter(|_| facts.condition.is_open() && !service.has_agent(region))?;
+    let text = if keeper.is_promoted && !facts.side(region).may_discard {
+        format!(
+            "{name} in {region} was promoted outside of Baton, and is fenced. It may have commits that {primary} lacks"
+        )
+    } else if keeper.is_hidden && facts.now_ms >= facts.ports_since_ms(region) + UNKEPT_MS {
+        format!(
+            "the replica of {name} in {region} has no monitor, so nothing would fence it after a promotion by hand"
+        )
+    } else {
+        return None;
+    };
+    let why = service.describe(region, Obstacle::NoAgent);
+    Some(concern(true, format!("{text}; {why}"), service.remedy(region, Obstacle::NoAgent)))
 }
 
 fn own_commits(facts: &Facts<'_>, region: &str) -> Option<Concern> {

@@ -146,7 +146,7 @@ impl State {
             let address = &status.keeper.address;
             (
                 format!(
-                    "the keeper of {name} at {address} has a new journal or name; confirm that it replaces the one in {region}"
+                    "the keeper of {name} at {address} has a new journal or name; confirm that it replaces the one in {region}. If that host was cloned, the clone may have commits that Baton has never seen"
                 ),
                 set,
             )

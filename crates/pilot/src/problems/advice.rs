@@ -8,7 +8,7 @@ use baton_plan::managed::Job;
 
 use super::outage::is_returning;
 use super::verbs::{keeps_failing, last_failure, standstill_of};
-use super::{describe, show};
+use super::{describe, has_new_keeper, show};
 use crate::candidates::Takeover;
 use crate::facts::Facts;
 use crate::table::{MAX_SILENCE_MS, standstill};
@@ -179,6 +179,13 @@ fn advise_choice<'a>(facts: &Facts<'a>, other: &'a str) -> Advice<'a> {
         _ if obstacle == Obstacle::Never => {
             (format!("{cause}. {}", service.describe(other, obstacle)), discard)
         }
+        // Baton cannot tell an empty database from an upgraded one, and each command would destroy one of them.
+        next if service.record.has_other_database(other) => (
+            format!(
+                "{cause}. {other} has another database, which may be empty, so look at its data first. `{discard}` gives that up. `{next}` keeps it instead of the data of {primary}"
+            ),
+            show(facts),
+        ),
         next => {
             let fence = explain_fence(facts, &next);
             (
@@ -224,6 +231,9 @@ fn advise_despite<'a>(
 /// A further sentence, if the step ends the writes of a side.
 fn explain_fence(facts: &Facts<'_>, next: &Next<'_>) -> String {
     match next {
+        Next::CheckKeeper(region) if has_new_keeper(facts, region) => {
+            format!(". The keeper in {region} is new, and nobody has confirmed it")
+        }
         Next::CheckKeeper(region) => format!(
             ". The keeper in {region} is unreachable, and its host may still run. If the keeper cannot start, switch the host off, and record that"
         ),
