@@ -300,6 +300,12 @@ def send_half_a_segment(successor: Postgres, replica: Postgres, log: Path) -> No
     wait_for("the new timeline", lambda: "new target timeline is 2" in log.read_text())
 
 
+def run_verb(server: Postgres, verb: str, **more: object) -> None:
+    values = {"DATA": server.data, "BIN": server.programs, "HOST": server.host, "PORT": server.port, **more}
+    variables = ["BATON_OUTPUT=/dev/null", *(f"BATON_PARAM_{key}={value}" for key, value in values.items())]
+    run(*inside(server.region), "env", *variables, "timeout", "60", "baton", "driver", "postgres", verb)
+
+
 def take_over_with_half_a_segment(programs: Path, is_stopped: bool) -> None:
     """The new primary is lost while the other replica receives the first segment of its timeline."""
     east = Postgres("east", programs=programs).create()
@@ -312,11 +318,32 @@ def take_over_with_half_a_segment(programs: Path, is_stopped: bool) -> None:
     send_half_a_segment(north, west, west.log)
     if is_stopped:
         west.stop()
-    values = {"DATA": west.data, "BIN": programs, "HOST": west.host, "PORT": west.port}
-    variables = ["BATON_OUTPUT=/dev/null", *(f"BATON_PARAM_{key}={value}" for key, value in values.items())]
-    for verb in ("start", "promote") if is_stopped else ("promote",):
-        run(*inside("west"), "env", *variables, "timeout", "60", "baton", "driver", "postgres", verb)
+        run_verb(west, "start")
+    run_verb(west, "promote")
     assert not west.is_standby() and west.rows() == {"last"}
+
+
+def take_over_past_a_fork(programs: Path) -> None:
+    """The old primary archives on in a cut. Its successor is lost before the other replica has any of its log, and returns as a replica."""
+    make_folder(ARCHIVE)
+    east = Postgres("east", programs=programs).create(f"{REWINDS}archive_mode=on\narchive_command='cp %p {ARCHIVE}/%f'\nrestore_command='cp {ARCHIVE}/%f %p'")
+    east.sql(TABLE)
+    west, north = (Postgres(region, programs=programs).copy(east.login()) for region in ("west", "north"))
+    east.sql("INSERT INTO writes VALUES ('shared')")
+    wait_for("the row on both replicas", lambda: west.rows() == north.rows() == {"shared"})
+    west.control("stop")
+    north.control("promote")
+    north.sql("INSERT INTO writes VALUES ('lost')")
+    wait_for("the new history", (ARCHIVE / "00000002.history").exists)
+    north.stop()
+    east.sql("INSERT INTO writes VALUES ('late')")
+    east.control("stop")
+    run_verb(west, "start")
+    wait_for("the replay past the fork", lambda: "late" in west.rows())
+    run_verb(west, "promote")
+    assert [line.split()[0] for line in (west.data / "pg_wal/00000003.history").read_text().splitlines() if line] == ["1"]
+    run_verb(north, "follow", PRIMARY_HOST=west.host, PRIMARY_PORT=west.port, REGION="north", DISCARD="all")
+    wait_for("the rows of west in north", lambda: north.rows() == {"shared", "late"})
 
 
 alone = Group("postgres", NEEDS, lambda world, programs: programs)
@@ -325,4 +352,6 @@ alone.add("settings-of-the-newest", require_classes, NEWEST_BIN, needs=NEWEST)
 alone.add("half-a-segment", lambda programs: take_over_with_half_a_segment(programs, False), BIN, suite=Suite.CI)
 alone.add("half-a-segment-and-stopped", lambda programs: take_over_with_half_a_segment(programs, True), BIN)
 alone.add("half-a-segment-of-the-newest", lambda programs: take_over_with_half_a_segment(programs, False), NEWEST_BIN, needs=NEWEST)
+alone.add("past-a-fork", take_over_past_a_fork, BIN, suite=Suite.CI)
+alone.add("past-a-fork-of-the-newest", take_over_past_a_fork, NEWEST_BIN, needs=NEWEST)
 group.trials |= alone.trials

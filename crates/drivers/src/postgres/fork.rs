@@ -1,15 +1,22 @@
-//! Completes the first segment of a new timeline on a standby.
+//! Repairs a standby whose primary was lost before the standby had the first segment of that primary's timeline.
 //!
 //! A standby receives that segment from its beginning, and at once reads it instead of the whole one of its old timeline.
-//! If the primary is lost meanwhile, the standby panics in its promotion, and does not start again.
+//! With a part of it, the standby panics in its promotion, and does not start again.
+//! With none of it, the standby replays the old timeline from its archive past the fork, and its promotion writes a false history.
+
+use std::time::Duration;
 
 use anyhow::Result;
 
 use super::control::Control;
-use super::history::format_lsn;
+use super::history::{History, format_lsn};
 use super::import::write_segment;
+use super::launcher::Launcher;
 use super::side::{STANDBY_SIGNAL, Side};
-use super::stored::follow_timelines;
+use super::stored::{Stored, follow_timelines};
+
+/// A clean stop spares the standby another replay.
+const STOP_PATIENCE: Duration = Duration::from_secs(5);
 
 /// Most standbys need nothing, so a failure here must not end the verb.
 pub(super) fn complete(side: &Side) {
@@ -36,4 +43,32 @@ pub(super) fn complete_with(side: &Side, control: &Control) -> Result<()> {
         Ok(())
     })
     .map(drop)
+}
+
+/// Restarts a standby on its own timeline, if it may head for one of which it has no log. That must precede its promotion.
+pub(super) fn keep_own_timeline(side: &Side) -> Result<()> {
+    let missed = find_missed_timeline(side)
+        .inspect_err(|error| eprintln!("warning: cannot check the timelines of the server: {error:#}"));
+    let Ok(Some((own, missed))) = missed else { return Ok(()) };
+    println!("the server restarts on timeline {own}, because it has no WAL of timeline {missed}");
+    let launcher = Launcher::find(side)?;
+    launcher.shut_down(STOP_PATIENCE)?;
+    // The archive may have been lost together with the primary.
+    launcher.without_archive(|| launcher.start(Some(own), || Ok(())))
+}
+
+/// The standby's own timeline, and that other one. It never heads for one that forks before its checkpoint, as that of a test restore does.
+fn find_missed_timeline(side: &Side) -> Result<Option<(u32, u32)>> {
+    if !side.file(STANDBY_SIGNAL).exists() {
+        return Ok(None);
+    }
+    let Stored { control, log, .. } = Stored::read(side)?;
+    for timeline in History::known_timelines(side)?.into_iter().filter(|one| *one > log.history.timeline) {
+        let later = History::read(side, timeline)?;
+        if later.continues(&log.history) && later.fork(&log.history) > Some(control.checkpoint) {
+            let has_archive = Launcher::without_systemd(side)?.config()?.get("restore_command").is_some();
+            return Ok(has_archive.then_some((log.history.timeline, timeline)));
+        }
+    }
+    Ok(None)
 }

@@ -45,6 +45,7 @@ pub(super) fn promote(side: &Side) -> Result<()> {
 
 fn prepare_and_promote(side: &Side, progress: &mut Progress) -> Result<()> {
     fork::complete(side);
+    fork::keep_own_timeline(side)?;
     // A server without a free connection is promoted all the same.
     let session = Session::local(side)?.inspect_err(|error| eprintln!("warning: {error}")).ok();
     if let Some(session) = &session {
