@@ -57,7 +57,7 @@ pub(super) fn keep_own_timeline(side: &Side) -> Result<()> {
     launcher.without_archive(|| launcher.start(Some(own), || Ok(())))
 }
 
-/// The standby's own timeline, and that other one. It never heads for one that forks before its checkpoint, as that of a test restore does.
+/// The standby's own timeline, and that other one. One that forks before its checkpoint is ignored, because test restores leave those.
 fn find_missed_timeline(side: &Side) -> Result<Option<(u32, u32)>> {
     if !side.file(STANDBY_SIGNAL).exists() {
         return Ok(None);
