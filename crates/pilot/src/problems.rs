@@ -1,13 +1,13 @@
 //! What is wrong with a managed service, and whether that needs a person. Each problem names the step that continues.
 
 mod advice;
+mod keepers;
 pub(crate) mod outage;
 pub(crate) mod risks;
 pub(crate) mod verbs;
 
 use baton_engine::managed::{Commits, Next, Pause, Role, Topology};
 use baton_engine::services::Obstacle;
-use baton_lease::Ports;
 
 use self::outage::{cause, no_primary, outage};
 use crate::concern::{Concern, concern, format_outage};
@@ -17,20 +17,14 @@ use crate::verdict::Why;
 use crate::watch::is_second_primary;
 use crate::{entry_points, examination, restart, traffic};
 
-/// A primary may be without its keeper, or a replica without its agent and its monitor, for this long before that calls a person.
-const UNKEPT_MS: u64 = 30_000;
-
 /// The most urgent first. `why` is the reason of the table's ruling for the service.
 pub(crate) fn find<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
     let (service, name) = (&facts.service, facts.service.name);
-    // A new keeper fences the primary until a person confirms it, so no other step would help.
-    let is_blocked = has_new_keeper(facts, facts.primary) && !service.has_keeper(facts.primary);
-    let (blocking, keepers): (Vec<_>, Vec<_>) = of_keepers(facts)
-        .into_iter()
-        .partition(|one| is_blocked && one.region.as_deref() == Some(facts.primary));
     let mut all = match why {
         Why::Paused if let Some(pause) = &service.record.pause => {
-            return blocking.into_iter().chain(of_pause(facts, pause)).chain(of_deletion(facts)).collect();
+            let blocking =
+                keepers::concerns(facts).into_iter().filter(|one| keepers::is_blocking(facts, one));
+            return blocking.chain(of_pause(facts, pause)).chain(of_deletion(facts)).collect();
         }
         Why::BeingDeleted => {
             vec![concern(
@@ -46,7 +40,7 @@ pub(crate) fn find<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
             vec![concern(true, text, Next::ConfirmData)]
         }
         // Only the file can help, and the problem of the keepers says so.
-        _ if has_foreign_permit(facts) => Vec::new(),
+        _ if keepers::has_foreign_permit(facts) => Vec::new(),
         _ if service.topology == Topology::ActiveActive => traffic::find(facts),
         _ if !facts.has_primary() => vec![no_primary(facts)],
         _ => of_servers(facts, why),
@@ -59,7 +53,9 @@ pub(crate) fn find<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
         // A keeper that is told to protect one port twice does not start.
         return all;
     }
-    blocking.into_iter().chain(all).chain(of_deletion(facts)).chain(keepers).collect()
+    let (blocking, others): (Vec<_>, Vec<_>) =
+        keepers::concerns(facts).into_iter().partition(|one| keepers::is_blocking(facts, one));
+    blocking.into_iter().chain(all).chain(of_deletion(facts)).chain(others).collect()
 }
 
 /// What is wrong with a watched service, and what would keep Baton from recovering it. None of that calls a person.
@@ -98,7 +94,7 @@ pub(crate) fn of_watched(facts: &Facts<'_>) -> Vec<Concern> {
             ),
         );
     }
-    all.extend(of_keepers(facts));
+    all.extend(keepers::concerns(facts));
     all.into_iter().map(|one| Concern { needs_person: false, ..one }).collect()
 }
 
@@ -118,8 +114,7 @@ fn of_servers<'a>(facts: &Facts<'a>, why: Why<'a>) -> Vec<Concern> {
     if facts.canary.is_refused() {
         all.append(&mut of_canary);
     }
-    all.extend(of_sides(facts, facts.others(), own_commits));
-    all.extend(of_sides(facts, facts.others(), unchecked_replica));
+    all.extend(of_foreign_commits(facts));
     all.extend(of_sides(facts, facts.regions(), verbs::lost_actor));
     all.extend(restart::concern_of(facts));
     all.extend(of_sides(facts, facts.regions(), verbs::failing_verb));
@@ -173,7 +168,14 @@ fn of_pause(facts: &Facts<'_>, Pause { operator, reason, .. }: &Pause) -> Vec<Co
         all.extend(barred.into_iter().chain(entry_points::concerns(facts)));
     }
     all.extend(restart::concern_of(facts).filter(|one| !one.needs_person));
-    all.extend(of_sides(facts, facts.others(), own_commits));
+    all.extend(of_foreign_commits(facts));
+    all
+}
+
+/// The sides that may have commits which the primary lacks, or could take some unnoticed. A pause hides none of them.
+fn of_foreign_commits(facts: &Facts<'_>) -> Vec<Concern> {
+    let mut all = of_sides(facts, facts.others(), own_commits);
+    all.extend(of_sides(facts, facts.others(), keepers::unchecked_replica));
     all
 }
 
@@ -220,44 +222,6 @@ fn fate(facts: &Facts<'_>) -> &'static str {
     if facts.service.record.is_going_down() { "only watched" } else { "deleted" }
 }
 
-fn of_keepers(facts: &Facts<'_>) -> Vec<Concern> {
-    let concerns = facts.state.keeper_problems(facts.service.name).into_iter().map(|problem| {
-        let is_replaced = problem.region.as_ref().is_some_and(|region| has_new_keeper(facts, region));
-        let mut one =
-            concern(is_replaced || has_foreign_permit(facts), problem.what, Next::Command(problem.next));
-        if problem.region.as_deref() == Some(facts.primary) && has_left_untimed(facts) {
-            one.question.text += ", so a failover needs a person";
-            one.needs_person |= facts.now_ms >= facts.ports_since_ms(facts.primary) + UNKEPT_MS;
-        }
-        Concern { region: problem.region, ..one }
-    });
-    concerns.collect()
-}
-
-/// Whether the leader hears a keeper of a side that has another journal or name than the one in the lease.
-fn has_new_keeper(facts: &Facts<'_>, region: &str) -> bool {
-    facts.service.lease_of(region).is_some_and(|(lease, side)| {
-        lease
-            .members(side)
-            .iter()
-            .any(|one| lease.seen().keepers[one].is_some() && lease.member_keeper(one).is_none())
-    })
-}
-
-/// Whether the keeper of the primary is away from a host that runs, and has left a lease that cannot run out.
-fn has_left_untimed(facts: &Facts<'_>) -> bool {
-    let service = &facts.service;
-    facts.holds_permit(facts.primary)
-        && facts.ports(facts.primary) == Ports::Unwatched
-        && !service.file.is_watched
-        && service.lacks_only_keeper(facts.primary)
-        && facts.others().any(|region| service.may_take_over(region))
-}
-
-fn has_foreign_permit(facts: &Facts<'_>) -> bool {
-    facts.service.lease.is_some_and(|lease| lease.foreign_permit().is_some())
-}
-
 pub(crate) fn show<'a>(facts: &Facts<'a>) -> Next<'a> {
     Next::Show(facts.service.name)
 }
@@ -291,26 +255,6 @@ pub(crate) fn describe(facts: &Facts<'_>, region: &str) -> String {
         }
         _ => service.describe(region, Obstacle::NoAnswer),
     }
-}
-
-/// What the keeper of a replica reports while no agent can check the server.
-fn unchecked_replica(facts: &Facts<'_>, region: &str) -> Option<Concern> {
-    let (service, name, primary) = (&facts.service, facts.service.name, facts.primary);
-    let (lease, side) = service.lease_of(region)?;
-    let keeper = lease.keeper(side).filter(|_| facts.condition.is_open() && !service.has_agent(region))?;
-    let text = if keeper.is_promoted && !facts.side(region).may_discard {
-        format!(
-            "{name} in {region} was promoted outside of Baton, and is fenced. It may have commits that {primary} lacks"
-        )
-    } else if keeper.is_hidden && facts.now_ms >= facts.ports_since_ms(region) + UNKEPT_MS {
-        format!(
-            "the replica of {name} in {region} has no monitor, so nothing would fence it after a promotion by hand"
-        )
-    } else {
-        return None;
-    };
-    let why = service.describe(region, Obstacle::NoAgent);
-    Some(concern(true, format!("{text}; {why}"), service.remedy(region, Obstacle::NoAgent)))
 }
 
 fn own_commits(facts: &Facts<'_>, region: &str) -> Option<Concern> {

@@ -6,9 +6,10 @@ use baton_lease::Ports;
 use baton_plan::duration;
 use baton_plan::managed::Job;
 
+use super::keepers::has_new_keeper;
 use super::outage::is_returning;
 use super::verbs::{keeps_failing, last_failure, standstill_of};
-use super::{describe, has_new_keeper, show};
+use super::{describe, show};
 use crate::candidates::Takeover;
 use crate::facts::Facts;
 use crate::table::{MAX_SILENCE_MS, standstill};
