@@ -13,7 +13,7 @@ use super::history::{History, format_lsn};
 use super::import::write_segment;
 use super::launcher::Launcher;
 use super::side::{STANDBY_SIGNAL, Side};
-use super::stored::{Stored, follow_timelines};
+use super::stored::{find_log, follow_timelines};
 
 /// A clean stop spares the standby another replay.
 const STOP_PATIENCE: Duration = Duration::from_secs(5);
@@ -62,7 +62,8 @@ fn find_missed_timeline(side: &Side) -> Result<Option<(u32, u32)>> {
     if !side.file(STANDBY_SIGNAL).exists() {
         return Ok(None);
     }
-    let Stored { control, log, .. } = Stored::read(side)?;
+    let control = Control::read(side)?;
+    let log = find_log(side, control.timeline, control.segment_bytes, control.page_bytes)?;
     for timeline in History::known_timelines(side)?.into_iter().filter(|one| *one > log.history.timeline) {
         let later = History::read(side, timeline)?;
         if later.continues(&log.history) && later.fork(&log.history) > Some(control.checkpoint) {
