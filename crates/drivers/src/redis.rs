@@ -45,10 +45,10 @@ use crate::monitor;
 pub(crate) fn perform(verb: &str, values: Values) -> Result<Outputs> {
     let side = &Side::find(values)?;
     match verb {
-        "status" if side.values.is_watching() => {
-            return Ok(complete_status("redis", &side.values, watch::status(side)?));
+        "status" => {
+            let status = if side.values.is_watching() { watch::status(side) } else { status::status(side) };
+            return Ok(complete_status("redis", &side.values, status?));
         }
-        "status" => return Ok(complete_status("redis", &side.values, status::status(side)?)),
         "monitor" => monitor::serve(&side.values, || Session::local(side), status::activity)?,
         "examine" => return Ok(crate::findings::outputs(&side.values, examine::find(side)?)),
         "start" => side.start()?,
