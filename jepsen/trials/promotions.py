@@ -124,6 +124,20 @@ def without_an_agent_and_a_monitor(store: Store[Daemon]) -> None:
     store.world.spawn("agent", "west")
 
 
+def without_an_agent_in_a_pause(store: Store[Daemon]) -> None:
+    """The primary serves, so only the keeper's report can call a person."""
+    begin(store)
+    await_monitor()
+    store.cluster.baton("service", "pause", "shop", "--reason", "maintenance")
+    store.world.kill("agent", "west")
+    store.west.promote()
+    store.await_page("west was promoted outside of Baton, and is fenced")
+    store.world.spawn("agent", "west")
+    store.await_page("no failover has accounted for their loss")
+    store.cluster.baton("service", "discard", "shop", "west", "--reason", "a forgotten tool")
+    store.cluster.baton("service", "resume", "shop")
+
+
 def after_an_upgrade(store: Store[Daemon]) -> None:
     """The monitor outlives its agent, and so would keep the earlier program."""
     begin(store)
@@ -145,4 +159,5 @@ group.add("monitor-after-an-upgrade", after_an_upgrade, Redis, needs=tuple(redis
 group.add("without-a-monitor", without_a_monitor, Redis, needs=tuple(redis.NEEDS))
 group.add("without-an-agent", without_an_agent, Redis, needs=tuple(redis.NEEDS))
 group.add("without-an-agent-and-a-monitor", without_an_agent_and_a_monitor, Redis, needs=tuple(redis.NEEDS))
+group.add("without-an-agent-in-a-pause", without_an_agent_in_a_pause, Redis, needs=tuple(redis.NEEDS))
 group.add("mysql-only-writable", only_writable, MySql, needs=tuple(mysql.NEEDS))
