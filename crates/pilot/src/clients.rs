@@ -88,7 +88,7 @@ pub fn client_news(
                 Some(ms) if !clients.was_measured(ms, now.wall_ms) => {
                     success_ms.max(last_refusal_wall_ms(&judged, samples, now))
                 }
-                _ => success_ms.or_else(|| recorded_failure_wall_ms(clients, now)),
+                _ => success_ms.or_else(|| recorded_failure_wall_ms(clients)),
             };
             let last_wall_ms = match &judged {
                 Judged::Managed(facts) if judged.health_of_servers() != Health::Down => {
@@ -119,7 +119,6 @@ pub fn client_news(
     };
     if let Some(outage) = clients.open_outage()
         && !matches!(judged.health_for_clients(), Health::Down | Health::Unknown)
-        && is_complete
         && arrived_ms.is_none_or(|ms| ms <= now.time_ms)
         // Without a repair, a commit proves too little: a server also commits its own maintenance.
         && !(outage.runs.is_empty() && Results::of(state, name)?.outage().is_some())
@@ -130,12 +129,16 @@ pub fn client_news(
             Judged::Managed(facts) => outage.found_ms.max(facts.settled_ms()),
             Judged::ActiveActive(_) | Judged::Handwritten(_) => outage.found_ms,
         };
+        // A sender that fails or is silent holds the end back only briefly, or its own trouble would count as downtime.
+        let is_overdue = now.time_ms >= repaired_ms + REPORT_DELAY_MS;
+        let has_succeeded = |sample: &Sample| sample.trace.has_succeeded_since(repaired_ms);
         let has_seen_the_end = |sample: &Sample| {
-            sample.trace.has_succeeded_since(repaired_ms)
-                || sample.results.iter().any(|result| result.failure.is_some())
-                    && now.time_ms >= repaired_ms + REPORT_DELAY_MS
+            has_succeeded(sample)
+                || is_overdue && sample.results.iter().any(|result| result.failure.is_some())
         };
-        if samples.iter().all(has_seen_the_end) {
+        if samples.iter().all(has_seen_the_end)
+            && (is_complete || is_overdue && samples.iter().any(has_succeeded))
+        {
             let receipts =
                 samples.iter().filter_map(|sample| receipt(sample, outage.began_wall_ms, repaired_ms));
             let without_refusals = |receipt: Receipt| {
@@ -226,10 +229,11 @@ fn last_refusal_wall_ms(judged: &Judged<'_>, samples: &[Sample], now: Stamp) -> 
 }
 
 /// Since when all senders have failed, by the log. A new leader has no report yet.
-fn recorded_failure_wall_ms(clients: &Clients, now: Stamp) -> Option<i64> {
+fn recorded_failure_wall_ms(clients: &Clients) -> Option<i64> {
     let since = |result: &CanaryResult| Some(result.failure.as_ref().filter(|one| !one.is_refusal)?.since_ms);
     let since_ms = clients.results.iter().map(since).collect::<Option<Vec<_>>>()?.into_iter().max()?;
-    Some(stamp_at(since_ms, now).wall_ms)
+    // Cluster time stands still without a quorum, so only the record's own stamp converts it.
+    Some(stamp_at(since_ms, clients.recorded.0).wall_ms)
 }
 
 /// Whether the senders have only just gone, and no run has done anything that could have ended the outage.

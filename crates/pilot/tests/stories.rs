@@ -1,8 +1,8 @@
 //! Single stories, and what the pilot says in them.
 
-use baton_engine::Command;
 use baton_engine::clients::{ClientNews, Receipt, Span, Trace};
 use baton_engine::managed::{Next, Wish};
+use baton_engine::{Command, Stamp};
 use baton_lease::Lapse;
 use baton_pilot::{ROWS, Sample};
 
@@ -253,6 +253,37 @@ fn an_outage_ends_only_with_a_success_after_the_last_repair() {
         let news = baton_pilot::client_news(&world.state, "shop", (&samples, true), 0, world.now());
         assert_eq!(matches!(news, Some(ClientNews::Ended(_))), has_ended, "{news:?}");
     }
+}
+
+#[test]
+fn a_silent_sender_delays_the_end_of_an_outage_only_briefly() {
+    let mut world = World::new(Setting::Database, &ROWS);
+    world.record_clients(ClientNews::Began { last_wall_ms: None, cause: "a crash".into() });
+    let ends = |world: &World, senders: usize| {
+        let trace = Trace { at: world.now(), spans: vec![Span::default()], ..Trace::default() };
+        let samples = vec![Sample { trace, ..Sample::default() }; senders];
+        let news = baton_pilot::client_news(&world.state, "shop", (&samples, false), 0, world.now());
+        matches!(news, Some(ClientNews::Ended(_)))
+    };
+    world.wait(2000);
+    assert!(!ends(&world, 1));
+    world.wait(2000);
+    assert_eq!([0, 1].map(|senders| ends(&world, senders)), [false, true]);
+}
+
+#[test]
+fn an_outage_includes_the_time_without_a_quorum_after_its_recorded_failure() {
+    let mut world = World::new(Setting::WithCanary, &ROWS);
+    assert!(world.strike(Fault::Block(0)));
+    world.tick();
+    let failed = world.now();
+    world.until(|world| world.state.service("shop").unwrap().1.clients().results[0].failure.is_some());
+    let later = Stamp { time_ms: world.now().time_ms + 4000, wall_ms: world.now().wall_ms + 20_000 };
+    let news = baton_pilot::client_news(&world.state, "shop", (&[], false), later.time_ms, later);
+    assert!(
+        matches!(news, Some(ClientNews::Began { last_wall_ms: Some(ms), .. }) if ms == failed.wall_ms),
+        "{news:?}"
+    );
 }
 
 #[test]
