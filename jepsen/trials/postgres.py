@@ -336,10 +336,12 @@ def take_over_past_a_fork(programs: Path) -> None:
     north.sql("INSERT INTO writes VALUES ('lost')")
     wait_for("the new history", (ARCHIVE / "00000002.history").exists)
     north.stop()
+    east.sql("CHECKPOINT")
     east.sql("INSERT INTO writes VALUES ('late')")
     east.control("stop")
     run_verb(west, "start")
     wait_for("the replay past the fork", lambda: "late" in west.rows())
+    west.sql("CHECKPOINT")
     run_verb(west, "promote")
     assert [line.split()[0] for line in (west.data / "pg_wal/00000003.history").read_text().splitlines() if line] == ["1"]
     run_verb(north, "follow", PRIMARY_HOST=west.host, PRIMARY_PORT=west.port, REGION="north", DISCARD="all")

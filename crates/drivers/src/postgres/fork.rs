@@ -57,7 +57,7 @@ pub(super) fn keep_own_timeline(side: &Side) -> Result<()> {
     launcher.without_archive(|| launcher.start(Some(own), || Ok(())))
 }
 
-/// The standby's own timeline, and that other one. One that forks before its checkpoint is ignored, because test restores leave those.
+/// The standby's own timeline, and that other one. Its files do not show whether it heads for that one, so a test restore's counts too.
 fn find_missed_timeline(side: &Side) -> Result<Option<(u32, u32)>> {
     if !side.file(STANDBY_SIGNAL).exists() {
         return Ok(None);
@@ -65,8 +65,7 @@ fn find_missed_timeline(side: &Side) -> Result<Option<(u32, u32)>> {
     let control = Control::read(side)?;
     let log = find_log(side, control.timeline, control.segment_bytes, control.page_bytes)?;
     for timeline in History::known_timelines(side)?.into_iter().filter(|one| *one > log.history.timeline) {
-        let later = History::read(side, timeline)?;
-        if later.continues(&log.history) && later.fork(&log.history) > Some(control.checkpoint) {
+        if History::read(side, timeline)?.continues(&log.history) {
             let has_archive = Launcher::without_systemd(side)?.config()?.get("restore_command").is_some();
             return Ok(has_archive.then_some((log.history.timeline, timeline)));
         }
