@@ -82,7 +82,7 @@ def refused_move(shop: Shop) -> str:
     return str(shop.cluster.show(name))
 
 
-@group.trial(f"archive_mode=on\narchive_command='pgbackrest --config={BACKUPS} --stanza=shop archive-push %p'", needs=("pgbackrest",))
+@group.trial(f"archive_mode=on\narchive_command='pgbackrest --config={BACKUPS} --stanza=shop --pg1-path=$PWD archive-push %p'", needs=("pgbackrest",))
 def from_a_backup(shop: Shop) -> None:
     """The primary has removed the log since the backup, so that comes from the archive."""
     folder = make_folder(ROOT / "backups")
