@@ -164,8 +164,9 @@ fn a_drill_passes_a_clean_switch() {
 
 #[test]
 fn a_drill_fails_with_two_writers() {
-    let (code, report) =
-        drill(&format!("cp count-a count-b; {}; rm count-a", await_writes("b")), "{overlap: 0s}");
+    // Only punctual answers prove an overlap, and a busy machine can delay several in a row.
+    let both = ["b", "a"].repeat(4).into_iter().map(await_writes).collect::<Vec<_>>().join("; ");
+    let (code, report) = drill(&format!("cp count-a count-b; {both}; rm count-a"), "{overlap: 0s}");
     assert_eq!(code, 8, "{report}");
     assert_contains(&report["reason"].to_string(), &["several targets succeeded together"]);
 }
