@@ -137,12 +137,13 @@ def pooler_on_the_socket(shop: Shop) -> None:
     shop.client.await_writes(80)
     shop.world.spawn("pooler", "east")
     pooled.await_writes()
-    assert shop.show()["health"] == "serving" and not shop.east.is_standby()
+    shop.await_whole()
+    assert not shop.east.is_standby(), shop.show()
 
     cut_off_east(shop)
     wait_for("the failover", lambda: pooled.side() == "west")
     shop.client.await_writes(20)
-    assert not find_late(pooled.writes + shop.client.writes, "east")
+    assert not (late := find_late(pooled.writes + shop.client.writes, "east")), late
 
 
 @group.trial(REWINDS, needs=pooler.NEEDS)
