@@ -48,6 +48,17 @@ class Span(NamedTuple):
         return self.began < other.ended and other.began < self.ended
 
 
+def merge(spans: list[Span]) -> list[Span]:
+    """Joins all spans that overlap, also through others."""
+    merged: list[Span] = []
+    for span in sorted(spans):
+        if merged and merged[-1].overlaps(span):
+            merged[-1] = Span(merged[-1].began, max(merged[-1].ended, span.ended))
+        else:
+            merged.append(span)
+    return merged
+
+
 class Promotion(NamedTuple):
     store: str
     side: str
@@ -124,9 +135,7 @@ class Outcome:
         """Wherever the probe or Baton saw an outage, the receipts must cover the probe's gap. They may add the time in which no order arrived, because those pass poolers and sentinels."""
         of_orders = [gap for gap in self.gaps(self.orders) if gap.seconds() > 1]
         gaps, receipts = [gap for gap in self.store_gaps(store) if gap.seconds() > 1], self.receipts.get(store, [])
-        for span in [*gaps, *receipts]:
-            near = [[one for one in seen if one.overlaps(span)] for seen in (gaps, receipts)]
-            around = Span(min(one.began for one in near[0] + near[1] + [span]), max(one.ended for one in near[0] + near[1] + [span]))
+        for around in merge([*gaps, *receipts]):
             counted, stated, longest = (sum(one.seconds() for one in seen if one.overlaps(around)) for seen in (gaps, receipts, of_orders))
             if not counted - MAX_DISAGREEMENT_S <= stated <= max(counted, longest) + MAX_DISAGREEMENT_S:
                 yield f"a wrong receipt: {store} took no write for {counted:.1f} s from {around.began:.0f}, and Baton says {stated:.1f} s"
@@ -145,7 +154,7 @@ class Outcome:
                 yield f"a healthy side stopped: {store} refused {len(refused)} writes, such as {refused[0]}"
             if allowed is not None and promotions > allowed or store == "db" and self.new_timelines > promotions:
                 yield f"a repeated step: {store} was promoted more often than it had to move"
-            yield from dict.fromkeys(self.disagreements(store) if self.event.keeps_links else [])
+            yield from self.disagreements(store) if self.event.keeps_links else []
         if allowed == 0 and self.errors():
             yield f"a healthy side stopped: {self.errors()} orders failed, although nothing had to move"
         yield from (f"a repeated step: {line}" for line, count in Counter(self.ledger).items() if count > 1)
