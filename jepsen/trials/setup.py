@@ -157,6 +157,20 @@ def stop_keeper(hosts: list[Host]) -> None:
 
 
 @group.trial()
+def frozen_agent(hosts: list[Host]) -> None:
+    """systemd replaces an agent that hangs, and leaves the others alone."""
+    east, west, north = hosts
+    client = start_client(east, west)
+    follow_guide(*hosts)
+    east.do("systemctl kill --signal STOP --kill-whom main baton-agent")
+    count_restarts = "systemctl show -p NRestarts --value baton-agent"
+    wait_for("a new agent", lambda: east.do(count_restarts) == "1")
+    await_serving(north)
+    assert [host.do(count_restarts) for host in hosts] == ["1", "0", "0"]
+    assert not client.errors, client.errors
+
+
+@group.trial()
 def replace(hosts: list[Host]) -> None:
     east, west, north = hosts
     follow_guide(*hosts)

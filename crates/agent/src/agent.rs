@@ -225,9 +225,11 @@ impl Agent {
         baton_observe::started();
         let (mut session, mut shutdown) = (pin!(session), pin!(shutdown));
         let (mut is_leaving, mut drain_deadline) = (false, pin!(sleep(drain_timeout)));
+        let mut watchdog = pin!(baton_observe::feed_watchdog());
         loop {
             tokio::select! {
                 biased;
+                _ = &mut watchdog => {}
                 () = &mut shutdown, if !is_leaving => {
                     if drain_timeout.is_zero() {
                         break;

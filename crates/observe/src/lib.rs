@@ -6,7 +6,7 @@
 //! | How is a metric encoded for Prometheus? | `metrics` |
 //! | How are the durations of stages and takeovers measured? | `durations` |
 //! | Which metrics and checks does a process have? | its implementation of [`Observed`] |
-//! | How does systemd learn that the process has started? | `systemd` |
+//! | How does systemd learn that the process has started, and still runs? | `systemd` |
 
 mod durations;
 mod metrics;
@@ -16,7 +16,7 @@ mod systemd;
 pub use durations::{STAGE, Stopwatch, record_takeover};
 pub use metrics::{Kind, Metric, Sample};
 pub use server::serve;
-pub use systemd::started;
+pub use systemd::{feed_watchdog, started};
 
 /// One condition for being ready.
 #[derive(Debug, Clone, PartialEq, Eq)]
