@@ -24,9 +24,13 @@ def to_monotonic(moment: str) -> float:
 
 def read_promotions(desk: Desk, runs: Iterable[Json]) -> Iterator[Promotion]:
     for run in (run for run in runs if run["plan"].endswith("-move")):
-        for one in desk.ask(f"run show {run['run']}").get("promotions", []):
-            announced_ms = max(one["loss_ms"] or 0, one["loss_if_writing_ms"] or 0)
-            yield Promotion(one["data"], one["to"], to_monotonic(run["started_at"]), announced_ms / 1000)
+        shown, began = desk.ask(f"run show {run['run']}"), to_monotonic(run["started_at"])
+        if listed := shown.get("promotions"):
+            yield from (Promotion(one["data"], one["to"], began, max(one["loss_ms"] or 0, one["loss_if_writing_ms"] or 0) / 1000) for one in listed)
+        else:
+            # A run lists nothing if it promotes a stopped primary again without a loss.
+            done = (step for step in shown["steps"] if (step["step"], step["status"]) == ("promote", "succeeded"))
+            yield from (Promotion(run["plan"].removesuffix("-move"), step["region"], began, 0) for step in done)
 
 
 def read_receipts(desk: Desk, store: str, during: Span) -> list[Span]:
