@@ -96,6 +96,22 @@ def dead_pooler(shop: PooledShop) -> None:
 
 
 @group.trial()
+def pooler_without_its_agent(shop: PooledShop) -> None:
+    """The agent hangs as a move begins, and is dead in a failover. The other pooler obeys."""
+    with frozen(*shop.world.pids("north", "agent")):
+        refused = attempt(*shop.cluster.command, "service", "move", "shop", "--to", "west", "--wait")
+    assert refused.returncode and "the pooler" in refused.stdout + refused.stderr, refused
+    shop.await_whole()
+    shop.bench.await_writes()
+    assert not shop.bench.errors, shop.bench.errors
+    shop.world.kill("agent", "north")
+    shop.lose_primary()
+    shop.await_page("the pooler at north-1:6432 has last led to east")
+    shop.world.spawn("agent", "north")
+    shop.await_whole()
+
+
+@group.trial()
 def deaths_during_the_hold(shop: PooledShop) -> None:
     world = shop.world
     for victims in ([shop.cluster.members[shop.cluster.leader()]], [("agent", "north")], list(shop.cluster.members.values()), []):

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use baton_engine::Command;
-use baton_engine::managed::{EntryPoint, Health};
+use baton_engine::managed::{EntryPoint, Health, Observation, Standing, Target};
 use baton_pilot::{PoolerOrder, ROWS, Sighting};
 use baton_plan::since;
 
 use crate::agent::{Attempt, Phase};
 use crate::faults::Fault;
 use crate::laws::Harm;
-use crate::world::{Setting, TICK_MS, World, side_in};
+use crate::world::{REGIONS, Setting, TICK_MS, World, side_in};
 
 const CHECK_MS: u64 = 2000;
 const HOLD_MS: u64 = 15_000;
@@ -206,6 +206,50 @@ fn a_planned_move_does_not_leave_the_only_pooler_behind_with_its_silent_agent() 
     world.wait(5000);
     assert_eq!(world.decisions[0].health, Health::Degraded);
     assert!(!world.strike(Fault::Move(1)));
+}
+
+/// West and far have a balancer that leads to east, and the agent in far has died.
+fn with_a_silent_balancer() -> World {
+    let mut world = World::new(Setting::Three, &ROWS);
+    assert!(world.strike(Fault::KillAgent(2)));
+    observe_balancer(&mut world, 1, 0, Standing::Obedient);
+    observe_balancer(&mut world, 2, 0, Standing::Unobserved("it is silent".into()));
+    world.wait(20_000);
+    world
+}
+
+fn observe_balancer(world: &mut World, host: usize, side: usize, standing: Standing) {
+    let seen = Observation { target: Target::Side(REGIONS[side].into()), standing, ..Observation::default() };
+    let entry_point = EntryPoint::Balancer(format!("{}-1", REGIONS[host])).into();
+    assert!(world.propose(Command::RecordEntryPoint {
+        service: "shop".into(),
+        entry_point,
+        seen: Some(seen.into())
+    }));
+}
+
+#[test]
+fn a_planned_move_leaves_a_silent_balancer_behind_only_if_its_host_is_off() {
+    let mut world = with_a_silent_balancer();
+    assert!(!world.strike(Fault::Move(1)));
+    assert!(world.strike(Fault::PowerOff(2)));
+    world.wait(20_000);
+    assert!(world.strike(Fault::Move(1)));
+}
+
+#[test]
+fn a_balancer_that_misses_a_failover_pages_while_its_host_runs() {
+    let mut world = with_a_silent_balancer();
+    let page = |world: &World| world.decisions[0].question.clone().map(|question| question.text);
+    assert_eq!(page(&world), None);
+    assert!(world.strike(Fault::Break(0)));
+    world.until(|world| world.commits(1));
+    observe_balancer(&mut world, 1, 1, Standing::Obedient);
+    world.wait(40_000);
+    assert!(page(&world).unwrap().contains("the balancer at far-1 has last led to east"));
+    assert!(world.strike(Fault::PowerOff(2)));
+    world.wait(20_000);
+    assert!(!page(&world).unwrap_or_default().contains("balancer"));
 }
 
 #[test]

@@ -18,8 +18,9 @@ use crate::leader::questions::Lane;
 use crate::leader::sides::{outputs, side_query, verb_query};
 use crate::leader::term::LeaderTerm;
 
-/// A pooler that is silent for this long holds up no move. The clients of the others may be waiting.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
+/// A move waits less long for a hold, so a slow answer never counts as silence before the move has given up.
+const HOLD_TIMEOUT: Duration = Duration::from_secs(6);
 const VERB_TIMEOUT_MS: u64 = 30_000;
 const CHECK_INTERVAL: Duration = Duration::from_millis(20);
 /// For an entry point that is out of line. It is also well below the silence after which a pooler's host acts alone.
@@ -88,7 +89,8 @@ impl Round<'_> {
         };
         // The other orders start a timer that logs in. The host of a pooler may lack the password.
         let has_login = !matches!(order, PoolerOrder::Point { .. });
-        let answer = timeout(ANSWER_TIMEOUT, async {
+        let limit = if matches!(order, PoolerOrder::Hold(_)) { HOLD_TIMEOUT } else { ANSWER_TIMEOUT };
+        let answer = timeout(limit, async {
             match ask(has_login).await {
                 Some(Err(_)) if has_login => ask(false).await,
                 said => said,

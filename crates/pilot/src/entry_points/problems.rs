@@ -78,11 +78,14 @@ pub(crate) fn concerns(facts: &Facts<'_>) -> Vec<Concern> {
         agent.is_some_and(|agent| !agent.live)
     };
     // Nothing else would tell a person that the hosts of all entry points are gone.
-    let needs_person = facts.service.entry_points().iter().all(is_lost);
+    let are_all_lost = facts.service.entry_points().iter().all(is_lost);
     let all = facts.service.entry_points().into_iter().skip(named).filter(|(_, seen)| is_out_of_line(seen));
     all.map(|one| {
         let text =
             format!("for {}, {} {}", facts.service.name, one.0, describe_entry_point(&facts.service, &one.1));
+        let is_overdue = facts.now_ms >= one.1.since_ms.max(facts.side(facts.primary).since_ms) + PATIENCE_MS;
+        let needs_person =
+            are_all_lost || is_overdue && facts.moving().is_none() && facts.service.misleads(&one);
         // The reason of one that lives has its remedy.
         let is_stuck = matches!(one.1.standing, Standing::Stuck(_));
         concern(needs_person, text, if is_stuck { Next::Show(facts.service.name) } else { next(facts, &one) })

@@ -1,6 +1,6 @@
 //! Whether clients have a way to the primary, and would have one after a move.
 
-use baton_plan::managed::{Capability, Job};
+use baton_plan::managed::{Capability, Job, Pooler};
 
 use super::ManagedService;
 use crate::managed::{EntryPoint, Observation, Role, Standing, Target};
@@ -100,14 +100,36 @@ impl ManagedService<'_> {
             && all.iter().all(|(_, seen)| is_elsewhere(seen))
     }
 
+    /// Whether a pooler or balancer may run. Its silent agent proves nothing, unless its keeper or its region is silent too.
+    fn may_run(&self, entry_point: &EntryPoint) -> bool {
+        let (EntryPoint::Pooler(Pooler { agent: name, .. }) | EntryPoint::Balancer(name)) = entry_point
+        else {
+            return false;
+        };
+        let side = self.file.sides.iter().find(|side| side.agent == *name);
+        self.regions.agents.by_name.get(name).is_some_and(|agent| {
+            match side.and_then(|side| self.lease_of(&side.region)) {
+                _ if agent.live => true,
+                Some((lease, side)) => lease.keeper(side).is_some(),
+                None => !self.is_gone(&agent.join.region),
+            }
+        })
+    }
+
+    /// Whether a pooler or balancer may still send clients to a side that does not serve them.
+    pub fn misleads(&self, (entry_point, seen): &(EntryPoint, Observation)) -> bool {
+        seen.side().is_some_and(|side| !self.serves_clients(side)) && self.may_run(entry_point)
+    }
+
     /// Why a planned move to this side would strand clients that are served now.
     pub fn stranding(&self, to: &str) -> Option<String> {
         let all = self.entry_points();
         let has_follower = all.iter().any(|(_, seen)| seen.standing.flaw().is_none());
         all.iter().filter(|(_, seen)| seen.side() != Some(to)).find_map(|(entry_point, seen)| {
+            let is_needed = seen.side() == self.primary() && (!has_follower || self.may_run(entry_point));
             let why = match &seen.standing {
                 Standing::Stuck(why) => why,
-                Standing::Unobserved(why) if !has_follower && seen.side() == self.primary() => why,
+                Standing::Unobserved(why) if is_needed => why,
                 _ => return None,
             };
             Some(format!("{entry_point} could not follow: {why}"))
