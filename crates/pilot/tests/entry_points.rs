@@ -208,18 +208,19 @@ fn a_planned_move_does_not_leave_the_only_pooler_behind_with_its_silent_agent() 
     assert!(!world.strike(Fault::Move(1)));
 }
 
-/// West and far have a balancer that leads to east, and the agent in far has died.
-fn with_a_silent_balancer() -> World {
+/// West and far have a balancer, and the agent in far has died. Its balancer was last seen to lead to this side.
+fn with_a_silent_balancer(side: Option<usize>) -> World {
     let mut world = World::new(Setting::Three, &ROWS);
     assert!(world.strike(Fault::KillAgent(2)));
-    observe_balancer(&mut world, 1, 0, Standing::Obedient);
-    observe_balancer(&mut world, 2, 0, Standing::Unobserved("it is silent".into()));
+    observe_balancer(&mut world, 1, Some(0), Standing::Obedient);
+    observe_balancer(&mut world, 2, side, Standing::Unobserved("it is silent".into()));
     world.wait(20_000);
     world
 }
 
-fn observe_balancer(world: &mut World, host: usize, side: usize, standing: Standing) {
-    let seen = Observation { target: Target::Side(REGIONS[side].into()), standing, ..Observation::default() };
+fn observe_balancer(world: &mut World, host: usize, side: Option<usize>, standing: Standing) {
+    let target = side.map_or(Target::Unknown, |side| Target::Side(REGIONS[side].into()));
+    let seen = Observation { target, standing, ..Observation::default() };
     let entry_point = EntryPoint::Balancer(format!("{}-1", REGIONS[host])).into();
     assert!(world.propose(Command::RecordEntryPoint {
         service: "shop".into(),
@@ -230,21 +231,30 @@ fn observe_balancer(world: &mut World, host: usize, side: usize, standing: Stand
 
 #[test]
 fn a_planned_move_leaves_a_silent_balancer_behind_only_if_its_host_is_off() {
-    let mut world = with_a_silent_balancer();
-    assert!(!world.strike(Fault::Move(1)));
-    assert!(world.strike(Fault::PowerOff(2)));
+    for last_seen in [Some(0), None] {
+        let mut world = with_a_silent_balancer(last_seen);
+        assert!(!world.strike(Fault::Move(1)));
+        assert!(world.strike(Fault::PowerOff(2)));
+        world.wait(20_000);
+        assert!(world.strike(Fault::Move(1)));
+    }
+}
+
+#[test]
+fn a_balancer_that_was_never_seen_pages_while_its_agent_is_dead() {
+    let mut world = with_a_silent_balancer(None);
     world.wait(20_000);
-    assert!(world.strike(Fault::Move(1)));
+    assert!(world.decisions[0].question.as_ref().unwrap().text.contains("the balancer at far-1"));
 }
 
 #[test]
 fn a_balancer_that_misses_a_failover_pages_while_its_host_runs() {
-    let mut world = with_a_silent_balancer();
+    let mut world = with_a_silent_balancer(Some(0));
     let page = |world: &World| world.decisions[0].question.clone().map(|question| question.text);
     assert_eq!(page(&world), None);
     assert!(world.strike(Fault::Break(0)));
     world.until(|world| world.commits(1));
-    observe_balancer(&mut world, 1, 1, Standing::Obedient);
+    observe_balancer(&mut world, 1, Some(1), Standing::Obedient);
     world.wait(40_000);
     assert!(page(&world).unwrap().contains("the balancer at far-1 has last led to east"));
     assert!(world.strike(Fault::PowerOff(2)));

@@ -1,8 +1,9 @@
 //! Whether clients have a way to the primary, and would have one after a move.
 
-use baton_plan::managed::{Capability, Job, Pooler};
+use baton_plan::managed::{Capability, Job};
 
 use super::ManagedService;
+use crate::agents::Agent;
 use crate::managed::{EntryPoint, Observation, Role, Standing, Target};
 
 /// Whether the entry points lead any client to a server that serves.
@@ -100,25 +101,30 @@ impl ManagedService<'_> {
             && all.iter().all(|(_, seen)| is_elsewhere(seen))
     }
 
-    /// Whether a pooler or balancer may run. Its silent agent proves nothing, unless its keeper or its region is silent too.
-    fn may_run(&self, entry_point: &EntryPoint) -> bool {
-        let (EntryPoint::Pooler(Pooler { agent: name, .. }) | EntryPoint::Balancer(name)) = entry_point
-        else {
-            return false;
-        };
-        let side = self.file.sides.iter().find(|side| side.agent == *name);
-        self.regions.agents.by_name.get(name).is_some_and(|agent| {
-            match side.and_then(|side| self.lease_of(&side.region)) {
-                _ if agent.live => true,
-                Some((lease, side)) => lease.keeper(side).is_some(),
-                None => !self.is_gone(&agent.join.region),
-            }
-        })
+    fn agent_beside(&self, entry_point: &EntryPoint) -> Option<&Agent> {
+        self.regions.agents.by_name.get(entry_point.agent()?)
     }
 
-    /// Whether a pooler or balancer may still send clients to a side that does not serve them.
+    /// Whether a pooler or balancer may run. Its silent agent proves nothing, unless its keeper or its region is silent too.
+    fn may_run(&self, entry_point: &EntryPoint) -> bool {
+        let side = self.file.sides.iter().find(|side| entry_point.agent() == Some(&side.agent));
+        let is_off = |agent: &Agent| match side.and_then(|side| self.lease_of(&side.region)) {
+            Some((lease, side)) => lease.keeper(side).is_none(),
+            None => self.is_gone(&agent.join.region),
+        };
+        self.rules.records_entry_points()
+            && matches!(entry_point, EntryPoint::Pooler(_) | EntryPoint::Balancer(_))
+            && self.agent_beside(entry_point).is_none_or(|agent| agent.live || !is_off(agent))
+    }
+
+    /// Whether a pooler or balancer may be sending clients to a side that does not serve them.
     pub fn misleads(&self, (entry_point, seen): &(EntryPoint, Observation)) -> bool {
-        seen.side().is_some_and(|side| !self.serves_clients(side)) && self.may_run(entry_point)
+        let is_astray = match &seen.target {
+            Target::Side(side) => !self.serves_clients(side),
+            Target::Unknown => self.agent_beside(entry_point).is_none_or(|agent| !agent.live),
+            Target::Nowhere => false,
+        };
+        is_astray && self.may_run(entry_point)
     }
 
     /// Why a planned move to this side would strand clients that are served now.
@@ -126,7 +132,7 @@ impl ManagedService<'_> {
         let all = self.entry_points();
         let has_follower = all.iter().any(|(_, seen)| seen.standing.flaw().is_none());
         all.iter().filter(|(_, seen)| seen.side() != Some(to)).find_map(|(entry_point, seen)| {
-            let is_needed = seen.side() == self.primary() && (!has_follower || self.may_run(entry_point));
+            let is_needed = self.may_run(entry_point) || !has_follower && seen.side() == self.primary();
             let why = match &seen.standing {
                 Standing::Stuck(why) => why,
                 Standing::Unobserved(why) if is_needed => why,
