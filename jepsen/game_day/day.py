@@ -22,15 +22,24 @@ def to_monotonic(moment: str) -> float:
     return datetime.fromisoformat(moment).timestamp() - time.time() + time.monotonic()
 
 
+def last_move(outage: Json) -> str | None:
+    return next((run for run in reversed(outage["runs"]) if "-move-" in run), None)
+
+
 def read_promotions(desk: Desk, runs: Iterable[Json]) -> Iterator[Promotion]:
     for run in (run for run in runs if run["plan"].endswith("-move")):
         shown, began = desk.ask(f"run show {run['run']}"), to_monotonic(run["started_at"])
         if listed := shown.get("promotions"):
             yield from (Promotion(one["data"], one["to"], began, max(one["loss_ms"] or 0, one["loss_if_writing_ms"] or 0) / 1000) for one in listed)
-        else:
-            # A run lists nothing if it promotes a stopped primary again without a loss.
-            done = (step for step in shown["steps"] if (step["step"], step["status"]) == ("promote", "succeeded"))
-            yield from (Promotion(run["plan"].removesuffix("-move"), step["region"], began, 0) for step in done)
+            continue
+        # A run lists nothing if it promotes a stopped primary again without a loss, or if its promotion fails and takes effect later.
+        store = run["plan"].removesuffix("-move")
+        for step in (step for step in shown["steps"] if step["step"] == "promote"):
+            if step["status"] == "succeeded":
+                yield Promotion(store, step["region"], began, 0)
+            elif step["status"] == "failed":
+                ended = (one for one in desk.ask(f"service show {store}")["outages"] if one["has_promoted"] and last_move(one) == run["run"])
+                yield from (Promotion(store, step["region"], began, (one["announced_loss_ms"] or 0) / 1000) for one in ended)
 
 
 def read_receipts(desk: Desk, store: str, during: Span) -> list[Span]:
