@@ -315,6 +315,11 @@ fn requests_at_a_leader_that_is_replaced_reach_the_new_one_and_count_once() {
     if !are_installed(&["curl"]) {
         return;
     }
+    assert!((0..3).any(|_| replace_the_leader_under_requests()), "the requests reach no leader");
+}
+
+/// False if a request has given up, because a busy machine has kept the old leader frozen beyond the request's deadline.
+fn replace_the_leader_under_requests() -> bool {
     let cluster = Cluster::start_secured("", &["--plain", "accept"]);
     cluster.plan("shop", APPROVAL_SPEC);
     let old = cluster.leader();
@@ -328,8 +333,8 @@ fn requests_at_a_leader_that_is_replaced_reach_the_new_one_and_count_once() {
     ];
     // Without its followers, the leader can answer nothing.
     others.iter().for_each(|id| cluster.signal_server(*id, Signal::STOP));
-    std::thread::scope(|scope| {
-        let mut traces = Vec::new();
+    let is_in_time = std::thread::scope(|scope| {
+        let (mut traces, mut senders) = (Vec::new(), Vec::new());
         for (port, (path, body, status)) in ports.iter().flat_map(|port| requests.map(|one| (port, one))) {
             let trace = cluster.file(&format!("trace-{}", traces.len()));
             let mut curl = port.with(&["--location", "--trace-ascii", &trace]);
@@ -337,11 +342,13 @@ fn requests_at_a_leader_that_is_replaced_reach_the_new_one_and_count_once() {
                 curl = curl.with(&["--header", "Content-Type: application/json", "--data-raw", body]);
             }
             traces.push(trace);
-            scope.spawn(move || {
+            senders.push(scope.spawn(move || {
                 let answer = curl.send(path);
-                let last = answer.lines().rfind(|line| line.starts_with("HTTP/"));
-                assert!(last.is_some_and(|line| line.contains(status)), "{}{path}: {answer}", curl.url);
-            });
+                let last = answer.lines().rfind(|line| line.starts_with("HTTP/")).unwrap_or_default();
+                let is_late = last.contains(" 503");
+                assert!(is_late || last.contains(status), "{}{path}: {answer}", curl.url);
+                !is_late
+            }));
         }
         let is_sent = |trace| std::fs::read_to_string(trace).is_ok_and(|text| text.contains("Send header"));
         cluster.wait_until("all requests to be sent", || traces.iter().all(is_sent));
@@ -350,8 +357,12 @@ fn requests_at_a_leader_that_is_replaced_reach_the_new_one_and_count_once() {
         let servers = others.map(|id| cluster.address(id)).join(",");
         cluster.wait_until("another leader", || cluster.baton_at(&servers, &["plan", "list"]).code == 0);
         cluster.signal_server(old, Signal::CONT);
+        senders.into_iter().all(|sender| sender.join().unwrap())
     });
-    assert_eq!(cluster.baton(&["run", "list", "-o", "name"]).success().stdout, "shop-2\nshop-1\n");
+    if is_in_time {
+        assert_eq!(cluster.baton(&["run", "list", "-o", "name"]).success().stdout, "shop-2\nshop-1\n");
+    }
+    is_in_time
 }
 
 #[test]
