@@ -345,7 +345,7 @@ fn replace_the_leader_under_requests() -> bool {
             senders.push(scope.spawn(move || {
                 let answer = curl.send(path);
                 let last = answer.lines().rfind(|line| line.starts_with("HTTP/")).unwrap_or_default();
-                let is_late = last.contains(" 503");
+                let is_late = last.contains(" 503") && answer.contains("could act within 10.0 s");
                 assert!(is_late || last.contains(status), "{}{path}: {answer}", curl.url);
                 !is_late
             }));
