@@ -26,15 +26,14 @@ impl State {
         agent: &'a str,
         region: &'a str,
     ) -> impl Iterator<Item = ManagedService<'a>> {
-        let all = self
-            .service_names()
-            .filter(|_| self.rules().binds_hosts())
-            .filter_map(|name| self.records().managed(name));
-        all.filter(move |service| {
-            service.file.has_data()
-                && !service.file.has_members()
-                && service.file.side(region).is_some_and(|side| side.agent == agent)
-        })
+        let is_on_agent = move |file: &Managed| {
+            file.side(region).is_some_and(|side| side.agent == agent)
+                && file.has_data()
+                && !file.has_members()
+        };
+        let all = self.automations.services().filter(|_| self.rules().binds_hosts());
+        all.filter(move |service| service.managed.as_deref().is_some_and(is_on_agent))
+            .filter_map(|service| self.records().managed(&service.about.name))
     }
 
     /// Why an agent may not speak for the sides of its name.
