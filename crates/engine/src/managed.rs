@@ -41,7 +41,7 @@ mod topology;
 mod watch;
 
 pub(crate) use answers::Surroundings;
-pub use entry_point::{EntryPoint, Observation, PoolerState, Standing, Target};
+pub use entry_point::{DRAIN_MS, EntryPoint, Observation, PoolerState, Standing, Target};
 pub(crate) use fallback::Fallback;
 pub(crate) use history::{UNFLUSHED_MS, between};
 pub use members::{Cluster, Member};

@@ -11,6 +11,9 @@ use serde::{Deserialize, Serialize};
 
 pub use self::legacy::PoolerState;
 
+/// How long the transactions of a pooler may take to end. Its other clients wait meanwhile.
+pub const DRAIN_MS: u64 = 5000;
+
 /// Something that leads clients to the primary.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum EntryPoint {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use baton_engine::effect::Query;
-use baton_engine::managed::{EntryPoint, Observation, Standing};
+use baton_engine::managed::{DRAIN_MS, EntryPoint, Observation, Standing};
 use baton_engine::services::ManagedService;
 use baton_engine::{Command, Stamp, State};
 use baton_pilot::{PoolerOrder, Sighting, pooler_order};
@@ -20,7 +20,7 @@ use crate::leader::term::LeaderTerm;
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 /// A move waits less long for a hold, so a slow answer never counts as silence before the move has given up.
-const HOLD_TIMEOUT: Duration = Duration::from_secs(6);
+const HOLD_TIMEOUT: Duration = Duration::from_millis(DRAIN_MS + 1000);
 const VERB_TIMEOUT_MS: u64 = 30_000;
 const CHECK_INTERVAL: Duration = Duration::from_millis(20);
 /// For an entry point that is out of line. It is also well below the silence after which a pooler's host acts alone.

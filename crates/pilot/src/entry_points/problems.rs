@@ -74,8 +74,7 @@ pub(crate) fn concerns(facts: &Facts<'_>) -> Vec<Concern> {
     };
     let named = usize::from(barred_since_ms(facts).is_some());
     let is_lost = |(one, _): &(EntryPoint, Observation)| {
-        let agent = one.agent().and_then(|name| facts.state.agents.by_name.get(name));
-        agent.is_some_and(|agent| !agent.live)
+        facts.service.agent_beside(one).is_some_and(|agent| !agent.live)
     };
     // Nothing else would tell a person that the hosts of all entry points are gone.
     let are_all_lost = facts.service.entry_points().iter().all(is_lost);

@@ -9,7 +9,7 @@ use baton_plan::plan::StepIndex;
 
 use crate::agents::wanted::WantedAgents;
 use crate::log::Mode;
-use crate::managed::{Clearance, EntryPoint, Relation, Role, ShareChange, Standing, Task};
+use crate::managed::{Clearance, DRAIN_MS, EntryPoint, Relation, Role, ShareChange, Standing, Task};
 use crate::run::reason::Reason;
 use crate::run::step::Status;
 use crate::schedule::blocker::Blocker;
@@ -22,8 +22,6 @@ use crate::services::moves::Wait;
 const PATIENCE_MS: u64 = 10_000;
 /// How long a promotion waits for the last position of a side whose host answers.
 const FINAL_POSITION_MS: u64 = 2000;
-/// How long the transactions of a pooler may take to end. Its other clients wait meanwhile.
-const DRAIN_MS: u64 = 5000;
 /// How long a side without data may be starting, and how long it may then fail its canary.
 const START_MS: u64 = 300_000;
 const PROOF_MS: u64 = 60_000;

@@ -101,7 +101,8 @@ impl ManagedService<'_> {
             && all.iter().all(|(_, seen)| is_elsewhere(seen))
     }
 
-    fn agent_beside(&self, entry_point: &EntryPoint) -> Option<&Agent> {
+    /// The agent on the host of an entry point, if it has ever joined.
+    pub fn agent_beside(&self, entry_point: &EntryPoint) -> Option<&Agent> {
         self.regions.agents.by_name.get(entry_point.agent()?)
     }
 
