@@ -6,7 +6,7 @@
 //! A leader that is replaced during a request does the same.
 
 use std::io;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use baton_client::Client;
 use baton_http::{Problem, Session};
@@ -15,7 +15,7 @@ use baton_transport::connect::{Connect, Connecting, Tcp};
 use futures::FutureExt as _;
 use hyper_util::rt::TokioIo;
 use tokio::io::{DuplexStream, duplex};
-use tokio::runtime::{Handle, Runtime};
+use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tonic::body::Body;
 use tonic::codegen::http::{Request, Response, Uri};
@@ -26,7 +26,7 @@ use crate::access::claims::caller_of;
 use crate::access::layer::AccessLayer;
 use crate::connections::Connection;
 use crate::raft::Cluster;
-use crate::serving;
+use crate::{serving, threads};
 
 /// The buffer of a connection inside this process.
 const PIPE_BYTES: usize = 64 << 10;
@@ -68,11 +68,8 @@ impl HttpRouter {
                 None => std::future::pending().await,
             }
         };
-        // Writing a large run as JSON must not delay heartbeats.
-        static THREAD: OnceLock<Option<Runtime>> = OnceLock::new();
-        let thread = THREAD.get_or_init(|| serving::start_runtime("http", 1));
-        let thread = thread.as_ref().map_or(&self.local.runtime, Runtime::handle);
-        let handled = thread.spawn(baton_http::handle_until_deposed(request, session, leader)).await;
+        let handled = baton_http::handle_until_deposed(request, session, leader);
+        let handled = threads::HTTP.or_current().spawn(handled).await;
         let handled = handled.map_err(|error| Problem::from(baton_client::Error::Other(error.to_string())));
         handled.unwrap_or_else(Problem::into_response).map(Body::new)
     }

@@ -61,6 +61,7 @@ mod server;
 mod serving;
 mod signals;
 mod tasks;
+mod threads;
 
 pub use baton_engine::chain::link as audit_link;
 pub use config::{Config, Profile};

@@ -1,7 +1,7 @@
 //! Serves the connections of a coordinator.
 //!
 //! Agents beyond the first few hundred have threads of their own. After a leader's death thousands of them ask at once,
-//! and on shared threads their questions delay Raft's messages for longer than an election may take: no leader would
+//! and on the main threads their questions delay Raft's messages for longer than an election may take: no leader would
 //! last. The first few hundred cannot do that, and with them every message takes one wake-up less.
 
 mod deadline;
@@ -14,6 +14,8 @@ use std::task::Poll;
 use std::time::Duration;
 
 use baton_api::agents_server::SERVICE_NAME as AGENTS;
+use baton_api::leases_server::SERVICE_NAME as LEASES;
+use baton_api::peer_server::SERVICE_NAME as PEER;
 use futures::future::BoxFuture;
 use futures::{FutureExt as _, Stream, StreamExt as _};
 use hyper::body::Incoming;
@@ -21,17 +23,17 @@ use hyper::rt::Executor;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::conn::auto::Builder;
-use tokio::runtime::{Handle, Runtime};
+use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tonic::body::Body;
 use tonic::codegen::http::{Request, Response};
 
-use crate::blocking::has_threads;
 use crate::connections::Connection;
 use crate::tasks::spawn;
+use crate::threads;
 
-/// The maximum number of agents that are served on the shared threads.
-const MAX_SHARED_AGENTS: usize = 256;
+/// The maximum number of agents that are served on the main threads.
+const MAX_MAIN_AGENTS: usize = 256;
 
 /// The most calls at once on one connection. A client's further ones wait on its side.
 const MAX_CALLS: u32 = 1024;
@@ -46,18 +48,16 @@ pub(crate) type Handler = Arc<dyn Fn(Request<Body>) -> BoxFuture<'static, Respon
 
 /// Serves these connections until there are no more.
 pub(crate) async fn serve(handler: Handler, connections: impl Stream<Item = io::Result<Connection>>) {
-    let shared_slots =
-        Arc::new(Semaphore::new(if has_threads() { MAX_SHARED_AGENTS } else { Semaphore::MAX_PERMITS }));
+    let agent_slots = Arc::new(Semaphore::new(MAX_MAIN_AGENTS));
     let mut connections = pin!(connections);
     while let Some(connection) = connections.next().await {
         if let Ok(connection) = connection {
-            serve_connection(Arc::clone(&handler), connection, ConnectionThreads::new(&shared_slots));
+            serve_connection(Arc::clone(&handler), connection, ConnectionThreads::new(&agent_slots));
         }
     }
 }
 
-/// Serves one connection on the shared threads. It moves to the agents' threads if it belongs to an agent beyond
-/// [`MAX_SHARED_AGENTS`].
+/// Serves one connection here, until its first call shows that it belongs on other threads.
 fn serve_connection(handler: Handler, Connection { wire, caller }: Connection, placement: ConnectionThreads) {
     let called = placement.clone();
     let service = service_fn(move |request: Request<Incoming>| {
@@ -75,7 +75,7 @@ fn serve_connection(handler: Handler, Connection { wire, caller }: Connection, p
         .keep_alive_timeout(PING_TIMEOUT);
     let mut served = Box::pin(http.serve_connection(TokioIo::new(wire), service).into_owned());
     spawn(async move {
-        let moves_to = poll_fn(|context| match (served.as_mut().poll(context), placement.agent_threads()) {
+        let moves_to = poll_fn(|context| match (served.as_mut().poll(context), placement.own_threads()) {
             (Poll::Ready(_), _) => Poll::Ready(None),
             (Poll::Pending, Some(threads)) => Poll::Ready(Some(threads)),
             (Poll::Pending, None) => Poll::Pending,
@@ -86,29 +86,42 @@ fn serve_connection(handler: Handler, Connection { wire, caller }: Connection, p
     });
 }
 
-/// Where one connection is served.
+/// Where one connection is served. Its first call decides, because each client uses one service.
 #[derive(Debug, Clone)]
 struct ConnectionThreads {
-    shared_slots: Arc<Semaphore>,
-    /// Set at the first call of an agent: its permit for the shared threads, or `None` if there was none left.
-    agent: Arc<OnceLock<Option<OwnedSemaphorePermit>>>,
+    agent_slots: Arc<Semaphore>,
+    place: Arc<OnceLock<Place>>,
+}
+
+#[derive(Debug)]
+enum Place {
+    Main { _agent_slot: Option<OwnedSemaphorePermit> },
+    Apart(Option<&'static Handle>),
 }
 
 impl ConnectionThreads {
-    fn new(shared_slots: &Arc<Semaphore>) -> ConnectionThreads {
-        ConnectionThreads { shared_slots: Arc::clone(shared_slots), agent: Arc::default() }
+    fn new(agent_slots: &Arc<Semaphore>) -> ConnectionThreads {
+        ConnectionThreads { agent_slots: Arc::clone(agent_slots), place: Arc::default() }
     }
 
-    /// Tries to take a permit for the shared threads at the first call of an agent.
     fn record_call(&self, path: &str) {
-        if path.trim_start_matches('/').starts_with(AGENTS) {
-            self.agent.get_or_init(|| Arc::clone(&self.shared_slots).try_acquire_owned().ok());
-        }
+        self.place.get_or_init(|| match path.split('/').nth(1) {
+            Some(PEER) => Place::Main { _agent_slot: None },
+            Some(LEASES) => Place::Apart(threads::KEEPERS.get()),
+            Some(AGENTS) => match Arc::clone(&self.agent_slots).try_acquire_owned() {
+                Ok(slot) => Place::Main { _agent_slot: Some(slot) },
+                Err(_) => Place::Apart(threads::AGENTS.get()),
+            },
+            _ => Place::Apart(threads::BACKGROUND.get()),
+        });
     }
 
-    /// The agents' threads, if this connection is an agent's and got no permit.
-    fn agent_threads(&self) -> Option<&'static Handle> {
-        matches!(self.agent.get(), Some(None)).then(agent_runtime).flatten()
+    /// `None` for the main threads.
+    fn own_threads(&self) -> Option<&'static Handle> {
+        match self.place.get()? {
+            Place::Main { .. } => None,
+            Place::Apart(threads) => *threads,
+        }
     }
 }
 
@@ -117,28 +130,11 @@ where
     F: Future<Output: Send> + Send + 'static,
 {
     fn execute(&self, call: F) {
-        match self.agent_threads() {
+        match self.own_threads() {
             Some(threads) => threads.spawn(call),
             None => tokio::spawn(call),
         };
     }
-}
-
-/// Threads that serve only agents; `None` if the system gives none.
-fn agent_runtime() -> Option<&'static Handle> {
-    static OWN: OnceLock<Option<Runtime>> = OnceLock::new();
-    let cores = || std::thread::available_parallelism().map_or(1, usize::from);
-    OWN.get_or_init(|| start_runtime("agents", cores().div_ceil(2))).as_ref().map(Runtime::handle)
-}
-
-/// Starts a runtime that is separate from Raft's; `None` if the system provides no threads.
-pub(crate) fn start_runtime(name: &str, threads: usize) -> Option<Runtime> {
-    tokio::runtime::Builder::new_multi_thread()
-        .thread_name(name)
-        .worker_threads(threads)
-        .enable_all()
-        .build()
-        .ok()
 }
 
 #[cfg(test)]
@@ -181,17 +177,34 @@ mod tests {
         }
     }
 
-    /// Calls this service, and tells whether the threads for agents answered.
-    async fn is_apart(channel: &Channel, service: &str) -> bool {
+    /// Calls this service, and returns the name of the thread that answered.
+    async fn thread_of(channel: &Channel, service: &str) -> String {
         let request = Request::post(format!("http://server/{service}/Call")).body(Body::empty()).unwrap();
         let answer = channel.clone().oneshot(request).await.unwrap().into_body().collect().await.unwrap();
-        answer.to_bytes() == "agents"
+        String::from_utf8(answer.to_bytes().to_vec()).unwrap()
+    }
+
+    async fn is_apart(channel: &Channel, service: &str) -> bool {
+        thread_of(channel, service).await == "agents"
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn only_members_and_agents_share_the_threads_of_raft() {
+        let server = Server::start();
+        let main = tokio::spawn(async { thread::current().name().unwrap().to_owned() }).await.unwrap();
+        for service in [PEER, AGENTS] {
+            assert_eq!(thread_of(&server.connect(), service).await, main);
+        }
+        assert_eq!(thread_of(&server.connect(), LEASES).await, "keepers");
+        for service in [baton_api::operator_server::SERVICE_NAME, "signals", "v1"] {
+            assert_eq!(thread_of(&server.connect(), service).await, "background");
+        }
     }
 
     #[tokio::test(flavor = "multi_thread")]
     async fn only_agents_too_many_have_threads_of_their_own() {
         let server = Server::start();
-        let mut first: Vec<_> = (0..MAX_SHARED_AGENTS).map(|_| server.connect()).collect();
+        let mut first: Vec<_> = (0..MAX_MAIN_AGENTS).map(|_| server.connect()).collect();
         for agent in &first {
             assert!(!is_apart(agent, AGENTS).await);
         }

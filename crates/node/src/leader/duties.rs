@@ -7,6 +7,7 @@ use std::time::Duration;
 use baton_engine::leader::outage;
 use baton_engine::{Command, State};
 use baton_plan::stored;
+use futures::FutureExt as _;
 use tokio::sync::watch;
 
 use super::propose::{ProposeError, Proposer, RETRY_INTERVAL};
@@ -19,6 +20,7 @@ use super::{
 use crate::clock::wall_ms;
 use crate::config::Config;
 use crate::raft::{Cluster, Leadership, cluster_id};
+use crate::threads::BACKGROUND;
 
 /// Runs a leader term whenever this coordinator is the elected leader.
 pub(crate) async fn follow_leadership(
@@ -51,7 +53,7 @@ async fn wait_for_loss(mut leadership: watch::Receiver<Leadership>, term: u64) {
 }
 
 async fn lead(
-    config: &Config,
+    config: &Arc<Config>,
     cluster: &Cluster,
     term: u64,
     current: &watch::Sender<Option<Arc<LeaderTerm>>>,
@@ -64,21 +66,28 @@ async fn lead(
         leader_term.propose_ticks(),
         cluster.finish_changes(),
         cluster.hand_over_when_unreachable(),
-        conditions::evaluate(&leader_term),
-        routes::follow(&leader_term),
-        super::hosts::follow(&leader_term),
-        copies::follow(&leader_term),
-        keepers::follow(&leader_term),
-        pilot::follow(&leader_term),
-        clients::follow(&leader_term),
-        service_checks::follow(&leader_term),
-        preference::follow(config, cluster),
-        drills::follow(config, &leader_term),
-        handover::follow(&leader_term),
-        contacts::follow(&leader_term),
-        readiness::follow(&leader_term),
-        forecasts::follow(&leader_term),
-        objectives::follow(&leader_term)
+        BACKGROUND.run(background_duties(Arc::clone(config), Arc::clone(&leader_term)).boxed())
+    );
+}
+
+/// The duties whose cost grows with the state.
+async fn background_duties(config: Arc<Config>, term: Arc<LeaderTerm>) {
+    tokio::join!(
+        conditions::evaluate(&term),
+        routes::follow(&term),
+        super::hosts::follow(&term),
+        copies::follow(&term),
+        keepers::follow(&term),
+        pilot::follow(&term),
+        clients::follow(&term),
+        service_checks::follow(&term),
+        preference::follow(&config, &term.cluster),
+        drills::follow(&config, &term),
+        handover::follow(&term),
+        contacts::follow(&term),
+        readiness::follow(&term),
+        forecasts::follow(&term),
+        objectives::follow(&term)
     );
 }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::pin::pin;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use baton_api::{LeasedSide, LeasedSides};
@@ -19,12 +19,11 @@ use futures::stream::FuturesUnordered;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::clock::wall_ms;
 use crate::leader::outdated::SideName;
 use crate::leader::pace::Pace;
 use crate::leader::propose::RETRY_INTERVAL;
 use crate::leader::term::LeaderTerm;
-use crate::locks::lock_in_place;
+use crate::locks::lock;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The leader rests for this many times as long as it took to look at all leases.
@@ -36,18 +35,37 @@ const REPORT_TIMEOUT: Duration = Duration::from_millis(2 * RENEW_INTERVAL_MS + 5
 const SIDES_LIFETIME: Duration = Duration::from_millis(500);
 /// Each keeper of a region gets the whole list after a change, so a long list is renewed less often.
 const LIFETIME_PER_SIDE: Duration = Duration::from_millis(2);
+/// A long list costs more than the renewals beside it. The next keeper gets none for this many times as long as a copy took.
+const SIDES_REST_FACTOR: u32 = 30;
 const QUORUM_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The promises and reports of one term.
 #[derive(Default)]
 pub(super) struct Keepers {
-    /// By the name of the lease. The state is read under this lock, so that no promise can slip in after a revocation was seen.
-    leaders: Mutex<BTreeMap<String, Leader>>,
+    began_ms: u64,
+    /// By the name of the lease. Each has its own lock, so that no renewal waits for a look at all of them. The state is read
+    /// under that lock, so that no promise can slip in after a revocation was seen.
+    leaders: Mutex<BTreeMap<String, Arc<Mutex<Option<Leader>>>>>,
     /// By region. All of its keepers ask for the same list.
-    sides: Mutex<BTreeMap<String, (Instant, LeasedSides)>>,
+    sides: Mutex<BTreeMap<String, SideList>>,
     /// By region and name: when a keeper that cannot watch has last asked.
     outdated: Mutex<BTreeMap<(String, String), Instant>>,
     news: Notify,
+}
+
+struct SideList {
+    made: Instant,
+    rests_until: Instant,
+    sides: LeasedSides,
+}
+
+impl Keepers {
+    pub(super) fn new(state: &State, began_ms: u64) -> Keepers {
+        let leaders = state.leases().map(|(name, lease)| {
+            (state.lease_name(name), Arc::new(Mutex::new(Some(Leader::continuing(lease, began_ms)))))
+        });
+        Keepers { began_ms, leaders: Mutex::new(leaders.collect()), ..Keepers::default() }
+    }
 }
 
 fn with_leader<T>(
@@ -55,13 +73,17 @@ fn with_leader<T>(
     lease_name: &str,
     act: impl FnOnce(&State, &Lease, &mut Leader, u64) -> T,
 ) -> Option<T> {
-    let mut leaders = lock_in_place(&term.keepers.leaders);
+    let leader = Arc::clone(lock(&term.keepers.leaders).entry(lease_name.to_owned()).or_default());
+    let mut leader = lock(&leader);
     term.cluster.read(|state| {
         let (lease, now_ms) = (state.named_lease(lease_name)?, term.clock.now().time_ms);
-        let leader =
-            leaders.entry(lease_name.to_owned()).or_insert_with(|| Leader::continuing(lease, now_ms));
-        Some(act(state, lease, leader, now_ms))
+        Some(act(state, lease, leader.get_or_insert_with(|| Leader::continuing(lease, now_ms)), now_ms))
     })
+}
+
+fn lease_names(state: &State) -> BTreeSet<String> {
+    let trusted = state.leases().filter(|(name, _)| state.trusted_lease(name).is_some());
+    trusted.map(|(name, _)| state.lease_name(name)).collect()
 }
 
 /// Notes the report of a keeper, before any quorum has been asked. One that may come from a clone must get no answer.
@@ -91,29 +113,36 @@ pub(crate) fn answer(term: &LeaderTerm, service: &str, status: &Status) -> Optio
 
 /// Notes a keeper whose release cannot watch.
 pub(crate) fn note_outdated(term: &LeaderTerm, region: &str, name: String) {
-    let mut outdated = lock_in_place(&term.keepers.outdated);
+    let mut outdated = lock(&term.keepers.outdated);
     outdated.retain(|_, asked| asked.elapsed() < REPORT_TIMEOUT);
     outdated.insert((region.to_owned(), name), Instant::now());
 }
 
 /// The names of those that run in a region.
 pub(crate) fn outdated_in(term: &LeaderTerm, region: &str) -> Vec<String> {
-    let outdated = lock_in_place(&term.keepers.outdated);
+    let outdated = lock(&term.keepers.outdated);
     let running =
         outdated.iter().filter(|((own, _), asked)| own == region && asked.elapsed() < REPORT_TIMEOUT);
     running.map(|((_, name), _)| name.clone()).collect()
 }
 
 /// The sides in a region that need a keeper. Each keeper there picks those of its own host.
-/// `None` if the keeper has them.
+/// `None` if the keeper has them, or must ask again.
 pub(crate) fn news_of_sides(term: &LeaderTerm, region: &str, known_digest: u64) -> Option<LeasedSides> {
-    let mut lists = lock_in_place(&term.keepers.sides);
-    lists.retain(|_, (made, list)| {
-        made.elapsed() < SIDES_LIFETIME.max(LIFETIME_PER_SIDE.mul_f64(list.sides.len() as f64))
+    let mut lists = lock(&term.keepers.sides);
+    lists.retain(|_, list| {
+        list.made.elapsed() < SIDES_LIFETIME.max(LIFETIME_PER_SIDE.mul_f64(list.sides.sides.len() as f64))
     });
-    let make = || (Instant::now(), term.cluster.read(|state| sides_in(state, region)));
-    let (_, sides) = lists.entry(region.to_owned()).or_insert_with(make);
-    (sides.digest != known_digest).then(|| sides.clone())
+    let list = lists.entry(region.to_owned()).or_insert_with(|| {
+        let made = Instant::now();
+        SideList { made, rests_until: made, sides: term.cluster.read(|state| sides_in(state, region)) }
+    });
+    (list.sides.digest != known_digest && list.rests_until <= Instant::now()).then(|| {
+        let mut pace = Pace::default();
+        let sides = pace.run(|| list.sides.clone());
+        list.rests_until = Instant::now() + pace.rest(SIDES_REST_FACTOR, Duration::ZERO, SIDES_LIFETIME);
+        sides
+    })
 }
 
 fn sides_in(state: &State, region: &str) -> LeasedSides {
@@ -152,8 +181,7 @@ pub(crate) async fn await_reports(
     let (since_ms, deadline) = (term.clock.now().time_ms, Instant::now() + REPORT_TIMEOUT);
     let lease = term.cluster.read(|state| state.lease_name(service));
     let is_silent = |region: &String| {
-        lock_in_place(&term.keepers.leaders).get(&lease).and_then(|leader| leader.heard_ms(region))
-            < Some(since_ms)
+        with_leader(term, &lease, |_, _, leader, _| leader.heard_ms(region)).flatten() < Some(since_ms)
     };
     while let Some(silent) = term.cluster.read(&regions).into_iter().find(is_silent) {
         if Instant::now() >= deadline {
@@ -171,28 +199,19 @@ pub(super) async fn follow(term: &LeaderTerm) {
 
 /// Lets the wait for each lease begin when the last leader had a quorum. The holders keep half a lease to find this one.
 async fn backdate(term: &LeaderTerm) {
-    let began_ms = {
-        let (mut leaders, now_ms) = (lock_in_place(&term.keepers.leaders), term.clock.now().time_ms);
-        term.cluster.read(|state| {
-            for (name, lease) in state.leases() {
-                leaders.entry(state.lease_name(name)).or_insert_with(|| Leader::continuing(lease, now_ms));
-            }
-        });
-        if leaders.is_empty() {
-            return;
-        }
-        now_ms
-    };
+    let (names, began_ms) = (term.cluster.read(lease_names), term.keepers.began_ms);
+    if names.is_empty() {
+        return;
+    }
     let Some(quorum) = term.cluster.prove_last_quorum(term.number).await else { return };
-    let mut leaders = lock_in_place(&term.keepers.leaders);
     let silence_ms = u64::try_from(quorum.elapsed().as_millis()).unwrap_or(0);
     let quorum_ms = term.clock.now().time_ms.saturating_sub(silence_ms);
-    term.cluster.read(|state| {
-        for (name, leader) in leaders.iter_mut() {
-            let timer_ms = state.named_lease(name).and_then(Lease::timer_ms).unwrap_or(0);
+    for name in &names {
+        with_leader(term, name, |_, lease, leader, _| {
+            let timer_ms = lease.timer_ms().unwrap_or(0);
             leader.backdate(began_ms, quorum_ms.max(began_ms.saturating_sub(timer_ms / 2)));
-        }
-    });
+        });
+    }
 }
 
 /// A confirmation does not wait for the entry before it, because the quorum may be far away.
@@ -284,48 +303,45 @@ fn outdated_sides(state: &State, name: &str, seen: &Observation) -> Option<Vec<S
 }
 
 fn changes(term: &LeaderTerm, pending: &Pending) -> Vec<Command> {
-    let mut leaders = lock_in_place(&term.keepers.leaders);
     // Without a quorum it answers no keeper, so their silence would mean nothing.
-    if !term.cluster.is_followed(QUORUM_TIMEOUT) {
-        leaders.clear();
-        return Vec::new();
-    }
-    term.cluster.read(|state| {
-        leaders.retain(|name, _| state.named_lease(name).is_some());
-        let changes = state.leases().filter_map(|(name, _)| {
-            let (lease, now_ms) = (state.trusted_lease(name)?, term.clock.now().time_ms);
-            let leader =
-                leaders.entry(state.lease_name(name)).or_insert_with(|| Leader::continuing(lease, now_ms));
-            leader.forget(|keeper, heard_ms| {
-                // A request may have passed its check just before the revocation.
-                state.access.revoked.contains_key(keeper)
-                    && !state.access.is_valid(
-                        keeper,
-                        wall_ms().saturating_sub_unsigned(now_ms.saturating_sub(heard_ms)) / 1000 - 1,
-                    )
-            });
-            let can_take_over = |side: usize| {
-                let region = lease.region(side);
-                baton_pilot::can_take_over(state, name, region, term.clock.now())
-                    .unwrap_or_else(|| state.can_take_over(name, region, wall_ms()))
-            };
-            let (mut seen, closed_for_ms) = leader.observe(lease, can_take_over, now_ms);
-            // The log would drop them, and the observation would then be new forever.
-            seen.keepers.iter_mut().flatten().for_each(|status| status.drop_newer_facts(state.rules()));
-            pending.is_news(name, lease, &seen).then(|| Command::ObserveLease {
+    let is_followed = term.cluster.is_followed(QUORUM_TIMEOUT);
+    let names = if is_followed { term.cluster.read(lease_names) } else { BTreeSet::new() };
+    lock(&term.keepers.leaders).retain(|name, _| names.contains(name));
+    let changes = names.iter().filter_map(|lease_name| {
+        with_leader(term, lease_name, |state, lease, leader, _| {
+            let (name, now) = (state.leased_service(lease_name)?, term.clock.now());
+            let (seen, closed_for_ms) = observe(state, name, lease, leader, now);
+            let observation = pending.is_news(name, lease, &seen).then(|| Command::ObserveLease {
                 service: name.to_owned(),
                 seen: Box::new(seen),
                 closed_for_ms,
-            })
-        });
-        let changes = Vec::from_iter(changes);
-        let missed = leaders
-            .iter()
-            .filter_map(|(name, leader)| Some((state.leased_service(name)?, leader)))
-            .filter(|(name, _)| !pending.missed_renewals.contains(*name))
-            .filter_map(|(name, leader)| missed_renewals(state, name, leader, term.clock.now()));
-        changes.into_iter().chain(missed).collect()
-    })
+            });
+            let missed =
+                (!pending.missed_renewals.contains(name)).then(|| missed_renewals(state, name, leader, now));
+            Some(observation.into_iter().chain(missed.flatten()))
+        })?
+    });
+    changes.flatten().collect()
+}
+
+fn observe(state: &State, name: &str, lease: &Lease, leader: &mut Leader, now: Stamp) -> (Observation, u64) {
+    leader.forget(|keeper, heard_ms| {
+        // A request may have passed its check just before the revocation.
+        state.access.revoked.contains_key(keeper)
+            && !state.access.is_valid(
+                keeper,
+                now.wall_ms.saturating_sub_unsigned(now.time_ms.saturating_sub(heard_ms)) / 1000 - 1,
+            )
+    });
+    let can_take_over = |side: usize| {
+        let region = lease.region(side);
+        baton_pilot::can_take_over(state, name, region, now)
+            .unwrap_or_else(|| state.can_take_over(name, region, now.wall_ms))
+    };
+    let (mut seen, closed_for_ms) = leader.observe(lease, can_take_over, now.time_ms);
+    // The log would drop them, and the observation would then be new forever.
+    seen.keepers.iter_mut().flatten().for_each(|status| status.drop_newer_facts(state.rules()));
+    (seen, closed_for_ms)
 }
 
 fn missed_renewals(state: &State, name: &str, leader: &Leader, now: Stamp) -> Option<Command> {

@@ -4,11 +4,6 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::blocking::in_place_if;
-
-/// Heartbeats and renewals do not wait for a longer round.
-const MAX_INLINE_TIME: Duration = Duration::from_millis(10);
-
 /// The length of the last round.
 #[derive(Default)]
 pub(super) struct Pace(Duration);
@@ -16,7 +11,7 @@ pub(super) struct Pace(Duration);
 impl Pace {
     pub(super) fn run<T>(&mut self, round: impl FnOnce() -> T) -> T {
         let began = Instant::now();
-        let result = in_place_if(self.0 > MAX_INLINE_TIME, round);
+        let result = round();
         self.0 = began.elapsed();
         result
     }

@@ -83,9 +83,10 @@ impl LeaderTerm {
         let lease_config = LeaseConfig::new(config.lease_ms, config.renew_ms, config.heartbeat_ms);
         let mut leases = Leases::new(lease_config);
         cluster.read(|state| leases.inherit(state, cluster.uptime()));
+        let began_ms = clock.now().time_ms;
         LeaderTerm {
             number,
-            answers: Answers::new(clock.now().time_ms),
+            answers: Answers::new(began_ms),
             proposer,
             clock,
             cluster: cluster.clone(),
@@ -99,7 +100,7 @@ impl LeaderTerm {
             room: Room::default(),
             routes: watch::Sender::new(cluster.read(Routes::of)),
             sentinels: watch::Sender::default(),
-            keepers: Keepers::default(),
+            keepers: cluster.read(|state| Keepers::new(state, began_ms)),
             outdated: Outdated::default(),
             canaries: Canaries::default(),
             remains: Remains::default(),

@@ -10,6 +10,7 @@ use baton_api::{IdentifyRequest, Identity};
 use baton_storage::codec::BODY_LIMIT;
 use baton_transport::connect::Connect;
 use futures::FutureExt as _;
+use tokio::runtime::Handle;
 use tokio::time::{Instant, sleep_until};
 use tonic::transport::{Channel, Endpoint};
 
@@ -48,6 +49,8 @@ type Clients = BTreeMap<(String, Purpose), PeerClient<Channel>>;
 #[derive(Clone)]
 pub(crate) struct Peers {
     connect: Arc<dyn Connect>,
+    /// Raft's threads. A connection runs on them, whoever uses it first.
+    runtime: Handle,
     clients: Arc<Mutex<Clients>>,
     refusals: Arc<Mutex<BTreeMap<String, String>>>,
     /// Where members are now, by the id of their data. Raft keeps the links of a member that moves.
@@ -61,6 +64,7 @@ impl Peers {
     pub(crate) fn over(connect: Arc<dyn Connect>) -> Self {
         Self {
             connect,
+            runtime: Handle::current(),
             clients: Arc::default(),
             refusals: Arc::default(),
             addresses: Arc::default(),
@@ -125,6 +129,7 @@ impl Peers {
             .http2_keep_alive_interval(ping_interval)
             .keep_alive_timeout(ping_timeout)
             .keep_alive_while_idle(true);
+        let _entered = self.runtime.enter();
         Ok(PeerClient::new(self.connect.connect_lazy(&endpoint))
             .max_decoding_message_size(MESSAGE_LIMIT)
             .max_encoding_message_size(MESSAGE_LIMIT))

@@ -1,10 +1,11 @@
 //! The engine's state on this member, and the one place that changes it.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, RwLock, RwLockReadGuard, TryLockError};
-use std::time::Instant;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
 
 use baton_engine::command::LeaderFault;
 use baton_engine::retention::DAY_MS;
@@ -14,18 +15,31 @@ use baton_storage::archive::ArchivePosition;
 use futures::{Stream, StreamExt};
 use openraft::storage::{EntryResponder, RaftStateMachine, Snapshot};
 use openraft::{EntryPayload, OptionalSend, RaftSnapshotBuilder};
+use parking_lot::{RwLock, RwLockReadGuard};
 use tokio::sync::watch;
+use tokio::task::yield_now;
 
 use super::digest::{self, Digests};
 use super::snapshot::{Loaded, RaftSnapshot, SnapshotBytes, SnapshotFolder};
 use crate::blocking::{in_place, in_place_if, run_blocking_io};
-use crate::locks::{lock, read_lock, write_lock};
+use crate::locks::lock;
 use crate::platform::Witness;
 use crate::raft::archive::RunArchive;
 use crate::raft::types::*;
+use crate::threads;
 
 /// How many steps an entry may concern before other tasks get another thread. Applying it then takes milliseconds.
 const MAX_INLINE_STEPS: usize = 1000;
+/// The same for its commands.
+const MAX_INLINE_COMMANDS: usize = 128;
+/// A longer wait for the state is worth giving other tasks another thread.
+const MAX_INLINE_WAIT: Duration = Duration::from_millis(2);
+/// After applying entries for this long, the task lets the heartbeats pass.
+const MAX_TURN: Duration = Duration::from_millis(10);
+
+thread_local! {
+    static IS_READING: Cell<bool> = const { Cell::new(false) };
+}
 
 /// The state after all entries that were applied so far, and the archive of runs at rest.
 pub struct Machine {
@@ -55,17 +69,19 @@ impl Machine {
         }
     }
 
-    /// Reads the state. Nothing is applied while `look` runs, so it must be short.
+    /// Reads the state. Nothing is applied while `look` runs, so it must be short. It must not read the state again,
+    /// because both would wait forever for an entry between them.
     pub fn read<T>(&self, look: impl FnOnce(&State) -> T) -> T {
-        look(&self.state())
+        debug_assert!(!IS_READING.replace(true), "the state is read twice");
+        let seen = look(&self.state());
+        debug_assert!(IS_READING.replace(false));
+        seen
     }
 
     /// Locks the state for reading. If a long entry is being applied, other tasks get another thread meanwhile.
     fn state(&self) -> RwLockReadGuard<'_, State> {
-        self.state.try_read().unwrap_or_else(|refused| match refused {
-            TryLockError::Poisoned(state) => state.into_inner(),
-            TryLockError::WouldBlock => in_place(|| read_lock(&self.state)),
-        })
+        let wait = || in_place_if(!threads::all_need_state(), || self.state.read());
+        self.state.try_read_for(MAX_INLINE_WAIT).unwrap_or_else(wait)
     }
 
     /// Reads a run, which may be in the archive, as [`Machine::read`]. `None` if there is no such run. Blocks.
@@ -158,7 +174,7 @@ impl Machine {
     /// Cluster time in milliseconds, as far as this member can tell: the newest stamp, plus what its monotonic clock
     /// has measured since it applied that stamp.
     pub fn time_ms(&self) -> u64 {
-        let since = read_lock(&self.applied_at).elapsed();
+        let since = self.applied_at.read().elapsed();
         let stamp_ms = self.read(|state| state.stamp.time_ms);
         stamp_ms.saturating_add(u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
     }
@@ -177,10 +193,9 @@ impl Machine {
     }
 
     fn write<T>(&self, change: impl FnOnce(&mut State) -> T) -> T {
-        match self.state.try_write() {
-            Ok(mut state) => change(&mut state),
-            Err(TryLockError::Poisoned(state)) => change(&mut state.into_inner()),
-            Err(TryLockError::WouldBlock) => in_place(|| change(&mut write_lock(&self.state))),
+        match self.state.try_write_for(MAX_INLINE_WAIT) {
+            Some(mut state) => change(&mut state),
+            None => in_place(|| change(&mut self.state.write())),
         }
     }
 }
@@ -280,7 +295,9 @@ impl MachineStore {
     /// archive.
     #[tracing::instrument(target = "stage", name = "apply", level = "debug", skip(self, batch))]
     fn apply_batch(&mut self, index: u64, batch: &Batch) -> io::Result<Vec<Reply>> {
-        let is_long = has_file(batch) || self.machine.read(|state| state.reach(batch)) > MAX_INLINE_STEPS;
+        let is_long = has_file(batch)
+            || batch.commands.len() > MAX_INLINE_COMMANDS
+            || self.machine.read(|state| state.reach(batch)) > MAX_INLINE_STEPS;
         in_place_if(is_long, || self.apply_here(index, batch))
     }
 
@@ -298,7 +315,7 @@ impl MachineStore {
             }
             replies
         });
-        *write_lock(&machine.applied_at) = Instant::now();
+        *machine.applied_at.write() = Instant::now();
         self.notify_witness(index, Some(batch));
         let at_rest = machine.read(|state| state.newly_at_rest(batch));
         let loaded = loaded.into_iter().map(|run| (run.id.clone(), run)).collect();
@@ -341,11 +358,16 @@ impl RaftStateMachine<Types> for MachineStore {
     where
         S: Stream<Item = io::Result<EntryResponder<Types>>> + Unpin + OptionalSend,
     {
+        let mut turn = Instant::now();
         while let Some(next) = entries.next().await {
             let (entry, responder) = next?;
             let replies = self.apply_one(entry)?;
             if let Some(responder) = responder {
                 responder.send(replies);
+            }
+            if turn.elapsed() > MAX_TURN {
+                yield_now().await;
+                turn = Instant::now();
             }
         }
         Ok(())
