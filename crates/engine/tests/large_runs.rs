@@ -24,6 +24,8 @@ struct Two {
     outputs: BTreeMap<String, String>,
     /// How many steps were to be looked at, in all.
     looked_at: usize,
+    /// The most checks that have found a step of the first run blocked.
+    futile_checks: usize,
 }
 
 impl Two {
@@ -56,8 +58,13 @@ impl Two {
         }
         let plan = Box::new(baton_plan::check(spec).expect("a plan").plan);
         self.apply(Command::RegisterPlan { request: Request::new("1", "ana"), plan, source: spec.into() });
+        self.start_run("2");
+        self
+    }
+
+    fn start_run(&mut self, request: &str) {
         self.apply(Command::StartRun {
-            request: Request::new("2", "ana"),
+            request: Request::new(request, "ana"),
             plan: "large".into(),
             version: None,
             params: BTreeMap::new(),
@@ -68,7 +75,6 @@ impl Two {
             not_before_wall_ms: Default::default(),
             disturbances: Default::default(),
         });
-        self
     }
 
     /// Lets every step succeed, except `last`. The most steps that were to be looked at in between.
@@ -95,6 +101,7 @@ impl Two {
                 let run = &self.state.runs["large-1"];
                 let count = run.dirty_steps.count(&run.open, &run.runnable);
                 (most, self.looked_at) = (most.max(count), self.looked_at + count);
+                self.futile_checks = self.futile_checks.max(run.dirty_steps.futile_checks());
             }
         }
     }
@@ -130,6 +137,15 @@ fn steps_that_wait_for_a_slot_are_passed_over_until_there_is_one() {
     assert_eq!(two.state.runs["large-1"].runnable.len(), step_count() - 12);
     assert!(two.carry_out() <= 6);
     assert_eq!(two.state.runs["large-1"].status.word(), "succeeded");
+}
+
+#[test]
+fn a_run_that_shares_slots_with_another_does_not_check_all_of_its_steps_at_each_turn() {
+    let mut two = Two::starting(&plan("", "command: [\"true\"]"), 4);
+    two.start_run("3");
+    two.carry_out();
+    assert!(two.state.runs.values().all(|run| run.status.word() == "succeeded"));
+    assert!((1..=2 * step_count()).contains(&two.futile_checks), "{}", two.futile_checks);
 }
 
 #[test]

@@ -224,7 +224,7 @@ impl<'a> Availability<'a> {
     }
 
     /// An agent of the region or, once that was declared lost, of any other. With `slots` of zero, even a busy one.
-    fn agent_for(&self, region: &str, slots: u32) -> Option<&'a Agent> {
+    pub(super) fn agent_for(&self, region: &str, slots: u32) -> Option<&'a Agent> {
         if self.run.kind() == PlanKind::Notification {
             let own = self.agents.choose(|other| other == region, slots);
             return own.or_else(|| self.agents.choose(|other| !self.lost.contains_key(other), slots));

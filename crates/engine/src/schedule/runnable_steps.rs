@@ -25,8 +25,7 @@ impl Transition<'_> {
         let mut last = None;
         let next_in_shuffle = self.next_in_shuffle();
         while self.begins_steps()
-            && let Some(rank) =
-                self.run.dirty_steps.next_runnable(last, |lack| self.available().is_over(lack))
+            && let Some(rank) = self.run.dirty_steps.next_runnable(last, |shortage| self.is_over(shortage))
         {
             last = Some(rank);
             is_blocked |= self.pass.was_runnable(rank.1) && self.try_to_grant(rank, next_in_shuffle);
@@ -41,6 +40,14 @@ impl Transition<'_> {
         let is_checked = |first: Rank| begins || last.is_some_and(|last| first <= last);
         let mut blocked = self.run.dirty_steps.blocked();
         is_blocked || blocked.any(|(shortage, first)| is_scarcity(shortage, self.rules) && is_checked(first))
+    }
+
+    /// Whether steps that a shortage blocks must be checked again. A run that yields to others takes no free slot.
+    pub(super) fn is_over(&self, shortage: &Shortage) -> bool {
+        let available = self.available();
+        let is_served = |region: &str| available.agent_for(region, 0).is_some();
+        let yields = self.pass.yields && shortage.lacks == Lack::Slot;
+        !(yields && shortage.region.as_deref().is_some_and(is_served)) && available.is_over(shortage)
     }
 
     fn begins_steps(&self) -> bool {

@@ -104,7 +104,7 @@ impl Transition<'_> {
         let mut is_blocked = false;
         let mut last = None;
         let is_over = |transition: &Self, shortage: &Shortage| {
-            transition.run.status != RunStatus::Paused && transition.available().is_over(shortage)
+            transition.run.status != RunStatus::Paused && transition.is_over(shortage)
         };
         while let Some(rank) = self.run.dirty_steps.next_undo(last, |shortage| is_over(self, shortage)) {
             last = Some(rank);

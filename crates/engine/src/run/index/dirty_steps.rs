@@ -64,6 +64,11 @@ impl DirtySteps {
         }
     }
 
+    /// How many checks have found a runnable step or an undo blocked.
+    pub fn futile_checks(&self) -> usize {
+        self.0.as_ref().map_or(0, |known| known.runnable.futile_checks + known.undoing.futile_checks)
+    }
+
     pub(crate) fn is_known(&self) -> bool {
         self.0.is_some()
     }

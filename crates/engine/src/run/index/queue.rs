@@ -50,6 +50,8 @@ pub(crate) struct Queue {
     /// When blocked steps are checked again in any case, in cluster time.
     alarms: BTreeSet<(u64, StepIndex)>,
     by_step: BTreeMap<StepIndex, Blocked>,
+    /// How many checks have found a step blocked.
+    pub(super) futile_checks: usize,
 }
 
 #[derive(Debug, Clone)]
@@ -78,6 +80,7 @@ impl Queue {
 
     /// Skips a step until the shortage is over, or until `until_ms`.
     pub(crate) fn block(&mut self, rank: Rank, shortage: Shortage, until_ms: Option<u64>) {
+        self.futile_checks += 1;
         self.remove(rank);
         let known = self.blocked.get_key_value(&shortage).map(|(known, _)| Arc::clone(known));
         let shortage = known.unwrap_or_else(|| Arc::new(shortage));
