@@ -103,8 +103,14 @@ fn run(mut command: Command) -> Result<Exit, Failure> {
     let runtime =
         builder.worker_threads(worker_count()).thread_keep_alive(IDLE_THREAD_LIFETIME).enable_all().build();
     let runtime = runtime.map_err(|error| Failure::internal(format!("cannot start the runtime: {error}")))?;
+    let is_coordinator = matches!(command, Command::Server(_));
     let ended = runtime.block_on(arguments::run(command));
-    // Do not wait for tasks that are still blocked, such as a read from the terminal.
-    runtime.shutdown_background();
+    if is_coordinator {
+        // Its other threads use the timers of this runtime until the process ends.
+        std::mem::forget(runtime);
+    } else {
+        // Do not wait for tasks that are still blocked, such as a read from the terminal.
+        runtime.shutdown_background();
+    }
     ended
 }
