@@ -90,37 +90,37 @@ fn serve_connection(handler: Handler, Connection { wire, caller }: Connection, p
 #[derive(Debug, Clone)]
 struct ConnectionThreads {
     agent_slots: Arc<Semaphore>,
-    place: Arc<OnceLock<Place>>,
+    group: Arc<OnceLock<ThreadGroup>>,
 }
 
 #[derive(Debug)]
-enum Place {
+enum ThreadGroup {
     Main { _agent_slot: Option<OwnedSemaphorePermit> },
     Apart(Option<&'static Handle>),
 }
 
 impl ConnectionThreads {
     fn new(agent_slots: &Arc<Semaphore>) -> ConnectionThreads {
-        ConnectionThreads { agent_slots: Arc::clone(agent_slots), place: Arc::default() }
+        ConnectionThreads { agent_slots: Arc::clone(agent_slots), group: Arc::default() }
     }
 
     fn record_call(&self, path: &str) {
-        self.place.get_or_init(|| match path.split('/').nth(1) {
-            Some(PEER) => Place::Main { _agent_slot: None },
-            Some(LEASES) => Place::Apart(threads::KEEPERS.get()),
+        self.group.get_or_init(|| match path.split('/').nth(1) {
+            Some(PEER) => ThreadGroup::Main { _agent_slot: None },
+            Some(LEASES) => ThreadGroup::Apart(threads::KEEPERS.get()),
             Some(AGENTS) => match Arc::clone(&self.agent_slots).try_acquire_owned() {
-                Ok(slot) => Place::Main { _agent_slot: Some(slot) },
-                Err(_) => Place::Apart(threads::AGENTS.get()),
+                Ok(slot) => ThreadGroup::Main { _agent_slot: Some(slot) },
+                Err(_) => ThreadGroup::Apart(threads::AGENTS.get()),
             },
-            _ => Place::Apart(threads::BACKGROUND.get()),
+            _ => ThreadGroup::Apart(threads::BACKGROUND.get()),
         });
     }
 
     /// `None` for the main threads.
     fn own_threads(&self) -> Option<&'static Handle> {
-        match self.place.get()? {
-            Place::Main { .. } => None,
-            Place::Apart(threads) => *threads,
+        match self.group.get()? {
+            ThreadGroup::Main { .. } => None,
+            ThreadGroup::Apart(threads) => *threads,
         }
     }
 }
