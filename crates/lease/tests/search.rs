@@ -622,6 +622,8 @@ impl Model for Search {
 
     fn next_state(&self, before: &World, event: Event) -> Option<World> {
         let mut world = before.clone();
+        // Most events are of this kind. They change nothing that the leader observes.
+        let is_among_keepers = matches!(event, Event::Renew(_, Source::Peers(_)));
         match event {
             Event::Renew(side, source) => self.renew(&mut world, side, source),
             Event::Deliver => match world.late.take()? {
@@ -683,6 +685,7 @@ impl Model for Search {
             }
         }
         while !matches!(world.late, Some(Late::Observation(_)))
+            && !is_among_keepers
             && let Some(seen) = Some(self.observe(&world)).filter(|seen| seen != world.lease.seen())
         {
             world.commit(seen);
@@ -709,12 +712,22 @@ impl Model for Search {
     }
 }
 
-/// The shortest way to two writers, if there is one.
+/// A way to two writers, if there is one.
 fn search(broken: Option<Broken>, start: Start, budget: Budget) -> Option<Vec<Event>> {
-    let checker = Search::new(broken, start, budget).checker().spawn_bfs().join();
-    println!("{broken:?}, {start:?}, {budget:?}: {} states", checker.unique_state_count());
+    let checker = Search::new(broken, start, budget).checker();
+    // A search by breadth finds short stories, but keeps gigabytes of states.
+    let (states, story) = match broken {
+        Some(_) => finish(checker.spawn_bfs()),
+        None => finish(checker.spawn_dfs()),
+    };
+    println!("{broken:?}, {start:?}, {budget:?}: {states} states");
+    story
+}
+
+fn finish(checker: impl Checker<Search>) -> (usize, Option<Vec<Event>>) {
+    let checker = checker.join();
     checker.assert_any_discovery("the last side takes over");
-    checker.discovery("one writer").map(|path| path.into_actions())
+    (checker.unique_state_count(), checker.discovery("one writer").map(|path| path.into_actions()))
 }
 
 /// Three keepers have too many states for several disturbances, so these are tried in random orders.
