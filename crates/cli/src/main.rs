@@ -80,14 +80,6 @@ fn main() -> ExitCode {
     exit
 }
 
-/// The allocator keeps memory for each thread until that ends, and a leader's tasks move to another thread whenever one blocks.
-const IDLE_THREAD_LIFETIME: std::time::Duration = std::time::Duration::from_millis(200);
-
-/// Uses half of the cores. The other half writes to the disk, and a task that stays on its thread causes no wake-up.
-fn worker_count() -> usize {
-    std::thread::available_parallelism().map_or(1, |cores| cores.get().div_ceil(2))
-}
-
 /// Runs the command on the main thread. Child processes are killed when the thread that started them ends, and the main
 /// thread lives as long as the process.
 fn run(mut command: Command) -> Result<Exit, Failure> {
@@ -100,9 +92,8 @@ fn run(mut command: Command) -> Result<Exit, Failure> {
         Command::Agent(_) | Command::Keeper(_) => tokio::runtime::Builder::new_current_thread(),
         _ => tokio::runtime::Builder::new_multi_thread(),
     };
-    let runtime =
-        builder.worker_threads(worker_count()).thread_keep_alive(IDLE_THREAD_LIFETIME).enable_all().build();
-    let runtime = runtime.map_err(|error| Failure::internal(format!("cannot start the runtime: {error}")))?;
+    let runtime = baton_node::build_runtime(&mut builder)
+        .map_err(|error| Failure::internal(format!("cannot start the runtime: {error}")))?;
     let is_coordinator = matches!(command, Command::Server(_));
     let ended = runtime.block_on(arguments::run(command));
     if is_coordinator {

@@ -68,3 +68,4 @@ pub use config::{Config, Profile};
 pub use drill::fault::KILLED_BY_DRILL;
 pub use platform::{OpenLog, Platform, Witness};
 pub use server::{run, serve};
+pub use threads::build_runtime;

@@ -24,6 +24,12 @@ pub(crate) static AGENTS: Threads = Threads::named("agents");
 /// The JSON of the HTTP interface. That of a large run would delay the duties.
 pub(crate) static HTTP: Threads = Threads::named("http");
 
+/// Uses half of the cores. The other half writes to the disk, and a task that stays on its thread causes no wake-up.
+pub fn build_runtime(builder: &mut Builder) -> std::io::Result<Runtime> {
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    builder.worker_threads(cores.div_ceil(2)).thread_keep_alive(IDLE_THREAD_LIFETIME).enable_all().build()
+}
+
 /// Whether all tasks of this thread need the state. While that is locked, further threads for them would only wait too.
 pub(crate) fn all_need_state() -> bool {
     std::thread::current().name().is_some_and(|name| name == BACKGROUND.name || name == KEEPERS.name)
@@ -58,13 +64,6 @@ impl Threads {
     }
 
     fn start(&self) -> Option<Runtime> {
-        let cores = std::thread::available_parallelism().map_or(1, usize::from);
-        Builder::new_multi_thread()
-            .thread_name(self.name)
-            .worker_threads(cores.div_ceil(2))
-            .thread_keep_alive(IDLE_THREAD_LIFETIME)
-            .enable_all()
-            .build()
-            .ok()
+        build_runtime(Builder::new_multi_thread().thread_name(self.name)).ok()
     }
 }
