@@ -24,8 +24,6 @@ use crate::wire::Wire;
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The maximum number of concurrent handshakes.
 const MAX_HANDSHAKES: usize = 256;
-/// The nice value of the threads that do handshakes.
-const NICE: i32 = 10;
 /// The first byte of every TLS connection. No HTTP request begins with it.
 const TLS_FIRST_BYTE: u8 = 0x16;
 
@@ -84,8 +82,7 @@ pub fn accept(
                 Err(error) => return Some(Err(error)),
             };
             let from = stream.peer_addr();
-            let result =
-                run_low_priority(timeout(HANDSHAKE_TIMEOUT, handshake(stream, credentials, plain))).await;
+            let result = run_aside(timeout(HANDSHAKE_TIMEOUT, handshake(stream, credentials, plain))).await;
             match result {
                 Ok(Ok(Ok(connection))) => return Some(Ok(connection)),
                 Ok(Ok(Err(error))) => tracing::debug!(?from, %error, "a connection was not secured"),
@@ -97,18 +94,15 @@ pub fn accept(
     begun.buffer_unordered(MAX_HANDSHAKES).filter_map(async |done| done)
 }
 
-/// Runs the work on low-priority threads. Handshakes use much CPU, and thousands of agents that connect at once must
-/// not delay the coordinator's log.
-fn run_low_priority<T: Send + 'static>(handshake: impl Future<Output = T> + Send + 'static) -> JoinHandle<T> {
+/// Runs the work on its own threads, and on half of the cores. Thousands of agents that connect at once must not delay
+/// the coordinator's log. With a lower priority, a handshake would wait for seconds on a busy host.
+fn run_aside<T: Send + 'static>(handshake: impl Future<Output = T> + Send + 'static) -> JoinHandle<T> {
     static HANDSHAKE_RUNTIME: OnceLock<Option<Runtime>> = OnceLock::new();
     let own = HANDSHAKE_RUNTIME.get_or_init(|| {
-        let lower_priority = || {
-            // On Linux, this sets the priority of the thread. If it fails, handshakes run at normal priority.
-            let _ = rustix::process::setpriority_process(None, NICE);
-        };
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
         Builder::new_multi_thread()
             .thread_name("handshakes")
-            .on_thread_start(lower_priority)
+            .worker_threads(cores.div_ceil(2))
             .enable_time()
             .build()
             .ok()
