@@ -1,23 +1,22 @@
 //! Who sends the canary of a service, and what the leader records about its clients.
 
+mod gaps;
+
 use std::collections::BTreeMap;
 
-use baton_engine::clients::{CanaryResult, ClientNews, Clients, Gap, Outage, Receipt, SAME_MOMENT_MS, Trace};
+use baton_engine::clients::{CanaryResult, ClientNews, Clients, Outage, Receipt, SAME_MOMENT_MS, Trace};
 use baton_engine::managed::Health;
 use baton_engine::services::Arrival;
 use baton_engine::{Stamp, State};
 use baton_lease::Lapse;
 use baton_plan::canary::MAX_SENDERS;
 
+use self::gaps::{MIN_UNSEEN_GAP_MS, Relapse, last_success_wall_ms, missed_gap, receipt};
 use crate::canary::Results;
 use crate::entry_points::barred_since_ms;
 use crate::facts::Facts;
 use crate::health::Judged;
 
-/// A gap that no leader has seen counts as an outage from this length on.
-const MIN_UNSEEN_GAP_MS: u64 = 3000;
-/// No sender reports a failure so soon after its last success.
-const UNNOTICED_MS: i64 = 2000;
 /// Agents find a new leader and report within this time.
 const REPORT_DELAY_MS: u64 = 3000;
 /// A report may have been on its way for this long, so its requests may be older than they seem.
@@ -78,8 +77,7 @@ pub fn client_news(
         // A move goes on during a pause, and its loss needs a receipt.
         let health =
             if state.managed_move(name).is_some() { judged.health_for_clients() } else { judged.health() };
-        let gap = gap_without_quorum(clients, samples).or_else(|| unseen_gap(clients, samples));
-        if let Some(gap) = gap.filter(|_| is_informed) {
+        if let Some(gap) = missed_gap(clients, samples).filter(|_| is_informed) {
             let cause = "its canary failed while the coordinators could record nothing".to_owned();
             return Some(ClientNews::Began { last_wall_ms: Some(gap.from.wall_ms), cause });
         } else if health == Health::Down {
@@ -103,6 +101,11 @@ pub fn client_news(
     if !is_informed {
         return None;
     }
+    let arrival = state.managed(name, now).map_or(Arrival::Unknown, |service| service.arrival());
+    // This comes first, because a gap counts as seen once the log has its results.
+    if let Some(receipts) = end_before_relapse(state, name, samples, arrival, now) {
+        return Some(ClientNews::Ended(receipts));
+    }
     let results = Vec::from_iter(samples.iter().flat_map(|sample| sample.results.clone()));
     let is_inherited =
         clients.recorded.1 != state.leader.term && results.iter().any(|one| one.failure.is_some());
@@ -113,18 +116,14 @@ pub fn client_news(
     if state.rules().records_unmeasured_time() && is_measured != clients.is_measured() {
         return Some(ClientNews::Measured(is_measured));
     }
-    let arrived_ms = match state.managed(name, now).map(|service| service.arrival()) {
-        Some(Arrival::Since(ms)) => Some(ms),
-        _ => None,
-    };
     if let Some(outage) = clients.open_outage()
         && !matches!(judged.health_for_clients(), Health::Down | Health::Unknown)
-        && arrived_ms.is_none_or(|ms| ms <= now.time_ms)
+        && !matches!(arrival, Arrival::Since(ms) if ms > now.time_ms)
         // Without a repair, a commit proves too little: a server also commits its own maintenance.
         && !(outage.runs.is_empty() && Results::of(state, name)?.outage().is_some())
         && !(samples.is_empty() && awaits_sender(state, name, outage, now))
     {
-        // A success between two faults does not end the outage, and neither does a failure from before the repair.
+        // A single success between two faults does not end the outage, and neither does a failure from before the repair.
         let repaired_ms = match &judged {
             Judged::Managed(facts) => outage.found_ms.max(facts.settled_ms()),
             Judged::ActiveActive(_) | Judged::Handwritten(_) => outage.found_ms,
@@ -139,19 +138,7 @@ pub fn client_news(
         if samples.iter().all(has_seen_the_end)
             && (is_complete || is_overdue && samples.iter().any(has_succeeded))
         {
-            let receipts =
-                samples.iter().filter_map(|sample| receipt(sample, outage.began_wall_ms, repaired_ms));
-            let without_refusals = |receipt: Receipt| {
-                if clients.was_measured(receipt.last.wall_ms, outage.began_wall_ms) {
-                    return receipt;
-                }
-                Receipt { last: now.earlier_by(now.wall_ms.abs_diff(outage.began_wall_ms)), ..receipt }
-            };
-            let receipts = receipts.map(without_refusals).map(|receipt| match arrived_ms {
-                Some(ms) => through_entry_points(receipt, outage, stamp_at(ms, now)),
-                None => receipt,
-            });
-            return Some(ClientNews::Ended(receipts.collect()));
+            return Some(ClientNews::Ended(receipts(clients, outage, samples, (repaired_ms, arrival), now)));
         }
     }
     match judged {
@@ -160,6 +147,50 @@ pub fn client_news(
         // A managed service has its own questions.
         Judged::Handwritten(one) => one.canary_page().filter(|_| !clients.is_paged).map(ClientNews::Page),
     }
+}
+
+/// The receipts of an outage after which all senders were served for a while, and then failed again.
+fn end_before_relapse(
+    state: &State,
+    name: &str,
+    samples: &[Sample],
+    arrival: Arrival,
+    now: Stamp,
+) -> Option<Vec<Receipt>> {
+    let record = state.service(name)?.1;
+    let (clients, outage) = (record.clients(), record.clients().open_outage()?);
+    let arrived_wall_ms = match arrival {
+        Arrival::Since(ms) => stamp_at(ms, now).wall_ms,
+        Arrival::Unknown => outage.began_wall_ms,
+        Arrival::Barred => return None,
+    };
+    let Relapse { gap, before, after } = Relapse::find(samples, outage.began_wall_ms, arrived_wall_ms)?;
+    // The loss of a move belongs to the outage that is open when the move ends.
+    let mut targets = before.iter().filter_map(|sample| Some(sample.trace.spans.last()?.target.as_str()));
+    let has_stayed = !state.is_moving(name) && targets.all(|side| record.canary_sides().contains(&side));
+    let begins_outage = gap.until.is_none() || missed_gap(clients, &after).is_some();
+    (has_stayed && begins_outage).then(|| receipts(clients, outage, &before, (0, arrival), now))
+}
+
+fn receipts(
+    clients: &Clients,
+    outage: &Outage,
+    samples: &[Sample],
+    (repaired_ms, arrival): (u64, Arrival),
+    now: Stamp,
+) -> Vec<Receipt> {
+    let without_refusals = |receipt: Receipt| {
+        if clients.was_measured(receipt.last.wall_ms, outage.began_wall_ms) {
+            return receipt;
+        }
+        Receipt { last: now.earlier_by(now.wall_ms.abs_diff(outage.began_wall_ms)), ..receipt }
+    };
+    let receipts = samples.iter().filter_map(|sample| receipt(sample, outage.began_wall_ms, repaired_ms));
+    let receipts = receipts.map(without_refusals).map(|receipt| match arrival {
+        Arrival::Since(ms) => through_entry_points(receipt, outage, stamp_at(ms, now)),
+        Arrival::Unknown | Arrival::Barred => receipt,
+    });
+    receipts.collect()
 }
 
 fn stamp_at(time_ms: u64, now: Stamp) -> Stamp {
@@ -206,14 +237,6 @@ pub fn lapse_news(state: &State, name: &str, lapse: Lapse, now: Stamp) -> Option
     is_news.then_some(ClientNews::Lapse { began_wall_ms, ended })
 }
 
-/// The last success before a failure. The failure may have just ended, because the log follows the reports with a delay.
-fn last_success_wall_ms(trace: &Trace) -> Option<i64> {
-    let is_recent = |until: Stamp| trace.at.time_ms < until.time_ms + REPORT_DELAY_MS;
-    let is_present =
-        |gap: &Gap| gap.until.is_none_or(|until| gap.ms >= MIN_UNSEEN_GAP_MS && is_recent(until));
-    Some(trace.gaps().into_iter().find(is_present)?.from.wall_ms)
-}
-
 /// When the server last refused a sender. Only one whose requests have failed otherwise since can tell, so the last `status` stands in.
 fn last_refusal_wall_ms(judged: &Judged<'_>, samples: &[Sample], now: Stamp) -> Option<i64> {
     let failures =
@@ -253,121 +276,4 @@ fn essence(result: &CanaryResult) -> impl PartialEq {
         &result.side,
         result.failure.as_ref().map(|failure| (failure.is_refusal, &failure.successors)),
     )
-}
-
-/// The first gap of any sender that has ended, has no receipt, and lies mostly in the time without a quorum.
-fn gap_without_quorum(clients: &Clients, samples: &[Sample]) -> Option<Gap> {
-    let ((from_ms, until_ms), last) = (clients.unrecorded, clients.outages.back());
-    let first_of = |sample: &Sample| {
-        let receipts = last.into_iter().flat_map(|outage| &outage.receipts);
-        let own = receipts.filter(|receipt| receipt.sender == sample.sender);
-        let ends =
-            own.map(|receipt| receipt.first.unwrap_or(receipt.last)).chain(last.and_then(|one| one.ended));
-        let known_ms = ends.map(|end| end.wall_ms.saturating_add_unsigned(SAME_MOMENT_MS)).max();
-        sample.trace.gaps().into_iter().find(|gap| {
-            let shared_ms =
-                |end: Stamp| end.wall_ms.min(until_ms).saturating_sub(gap.from.wall_ms.max(from_ms));
-            gap.ms >= MIN_UNSEEN_GAP_MS
-                && Some(gap.from.wall_ms) > known_ms
-                && gap.until.is_some_and(|end| shared_ms(end) >= (gap.ms / 2).cast_signed())
-        })
-    };
-    samples.iter().filter_map(first_of).min_by_key(|gap| gap.from.wall_ms)
-}
-
-/// A gap of all senders that has ended, and of which the log says nothing.
-fn unseen_gap(clients: &Clients, samples: &[Sample]) -> Option<Gap> {
-    let ended_ms = clients.outages.back().and_then(|outage| outage.ended).map_or(0, |ended| ended.wall_ms);
-    // A leader that loses its quorum loses its senders too. The record of that says nothing about the service.
-    let recorded_ms =
-        if clients.results.is_empty() { clients.answered_wall_ms } else { clients.recorded.0.wall_ms };
-    let known_ms = (recorded_ms - UNNOTICED_MS).max(ended_ms);
-    let is_unseen =
-        |gap: &Gap| gap.until.is_some() && gap.ms >= MIN_UNSEEN_GAP_MS && gap.from.wall_ms > known_ms;
-    let working = samples.iter().filter(|sample| !sample.trace.spans.is_empty());
-    let gaps =
-        working.map(|sample| sample.trace.gaps().into_iter().rfind(is_unseen)).collect::<Option<Vec<_>>>()?;
-    let latest = gaps.iter().max_by_key(|gap| gap.from.wall_ms)?;
-    gaps.iter()
-        .all(|gap| gap.until.is_some_and(|until| until.wall_ms > latest.from.wall_ms))
-        .then_some(*latest)
-}
-
-fn receipt(Sample { sender, trace, .. }: &Sample, began_wall_ms: i64, repaired_ms: u64) -> Option<Receipt> {
-    let is_within = |gap: &Gap| match gap.until {
-        // A gap that ends just as the outage begins is that of the outage before.
-        Some(until) => until.wall_ms > began_wall_ms.saturating_add_unsigned(SAME_MOMENT_MS),
-        None => !trace.has_succeeded_since(repaired_ms),
-    };
-    let gaps = Vec::from_iter(trace.gaps().into_iter().filter(is_within));
-    let (longest_ms, first_ms) = (gaps.iter().map(|gap| gap.ms).max()?, gaps.first()?.from.wall_ms);
-    // A second fault can come before the end of the first is recorded.
-    let long = Vec::from_iter(gaps.iter().filter(|gap| gap.ms >= longest_ms.min(MIN_UNSEEN_GAP_MS)));
-    let (from, until) = (long.first()?.from, long.last()?.until);
-    let (before, after): (Vec<_>, Vec<_>) =
-        trace.spans.iter().partition(|span| trace.stamp(span.first_ago_ms).wall_ms <= first_ms);
-    Some(Receipt {
-        sender: sender.clone(),
-        last: from,
-        first: until,
-        acknowledged: before.iter().map(|span| span.requests).fold(0, u64::saturating_add),
-        missing: (trace.counts_writes && until.is_some())
-            .then(|| after.iter().map(|span| span.missing).fold(0, u64::saturating_add)),
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use baton_engine::clients::Span;
-
-    use super::*;
-
-    const NOW: Stamp = Stamp { time_ms: 60_000, wall_ms: 60_000 };
-
-    fn sample(successes_ago_ms: &[u64]) -> Sample {
-        let success = |&ago_ms| Span {
-            first_ago_ms: ago_ms,
-            last_ago_ms: ago_ms,
-            sent_ago_ms: ago_ms,
-            ..Span::default()
-        };
-        let spans = successes_ago_ms.iter().map(success).collect();
-        Sample { trace: Trace { at: NOW, spans, ..Trace::default() }, ..Sample::default() }
-    }
-
-    #[test]
-    fn an_outage_that_is_recorded_late_begins_before_the_gap_that_has_just_ended() {
-        let began = |successes_ago_ms| last_success_wall_ms(&sample(successes_ago_ms).trace);
-        assert_eq!(
-            [&[17_000, 500][..], &[17_000, 5000], &[1500, 500]].map(began),
-            [43_000, 55_000, 59_500].map(Some)
-        );
-    }
-
-    #[test]
-    fn only_a_result_from_within_a_gap_shows_that_the_log_has_seen_it() {
-        let is_unseen = |answered_ms: i64, is_sender_lost: bool| {
-            let mut clients = Clients::default();
-            clients.answered_wall_ms = answered_ms;
-            clients.recorded.0.wall_ms = if is_sender_lost { 45_000 } else { answered_ms };
-            let success = CanaryResult { sender: "north".into(), side: "east".into(), failure: None };
-            clients.results.extend((!is_sender_lost).then_some(success));
-            unseen_gap(&clients, &[sample(&[25_000, 0])]).is_some()
-        };
-        for is_sender_lost in [false, true] {
-            assert_eq!([20_000, 35_900, 37_600].map(|ms| is_unseen(ms, is_sender_lost)), [true, true, false]);
-        }
-    }
-
-    #[test]
-    fn a_receipt_covers_the_gaps_of_two_faults() {
-        let receipt = receipt(&sample(&[50_000, 41_000, 40_000, 0]), 10_000, 55_000).expect("a receipt");
-        assert_eq!((receipt.last.wall_ms, receipt.first), (10_000, Some(NOW)));
-    }
-
-    #[test]
-    fn a_receipt_does_not_take_the_gap_of_the_outage_before() {
-        let receipt = receipt(&sample(&[25_000, 12_000, 0]), 47_900, 51_000).expect("a receipt");
-        assert_eq!((receipt.last.wall_ms, receipt.first), (48_000, Some(NOW)));
-    }
 }

@@ -10,7 +10,7 @@
 //! | Which side is the best candidate, or why does none qualify? | `candidates` |
 //! | What is known of the sides, of the runs, and of the services that it needs? | `facts`, `runs`, `needs` |
 //! | How healthy is a service? What do the results of its canary mean? | `health`, `canary` |
-//! | Who sends the canary? When does an outage begin and end? | `clients` |
+//! | Who sends the canary? When does an outage begin and end? | `clients`; `clients::gaps` reads the senders' successes |
 //! | What is wrong, and when does that call a person? | `problems`; `handwritten` for services with plans of their own |
 //! | When is `examine` asked? What do its findings mean for the health? | `examination` |
 //! | Which side does a restart take next? When does it stop? | `restart` |

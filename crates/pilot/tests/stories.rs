@@ -678,6 +678,58 @@ fn each_region_gets_one_receipt_for_its_gap_without_a_quorum() {
     }
 }
 
+/// An outage begins at second 0, and the quorum is lost until second 30. Each sender has succeeded on a side in these
+/// seconds. Returns the seconds of the recorded outages.
+fn outages_of_two_faults(side: &str, senders: [&[(u64, u64)]; 2]) -> Vec<(i64, Option<i64>)> {
+    let mut world = World::new(Setting::WithCanary, &ROWS);
+    world.wait(60_000);
+    let began = world.now();
+    world.record_clients(ClientNews::Began { last_wall_ms: Some(began.wall_ms), cause: "a fault".into() });
+    world.now_ms += 30_000;
+    assert!(world.strike(Fault::NewLeader));
+    for _ in 0..6 {
+        let now = world.now();
+        let span = |&(first, last): &(u64, u64)| {
+            let [first_ago_ms, last_ago_ms] =
+                [first, last].map(|second| now.time_ms.saturating_sub(began.time_ms + second * 1000));
+            Span {
+                target: side.into(),
+                first_ago_ms,
+                last_ago_ms,
+                sent_ago_ms: last_ago_ms,
+                ..Span::default()
+            }
+        };
+        let samples = senders.map(|served| {
+            let spans = [(0, 0)].iter().chain(served).map(span).collect();
+            Sample { trace: Trace { at: now, spans, ..Trace::default() }, ..Sample::default() }
+        });
+        if let Some(news) = baton_pilot::client_news(&world.state, "shop", (&samples, true), 0, now) {
+            world.record_clients(news);
+        }
+        world.now_ms += 200;
+    }
+    let second = |wall_ms: i64| (wall_ms - began.wall_ms) / 1000;
+    let outages = world.state.service("shop").unwrap().1.clients().outages.iter();
+    outages.map(|one| (second(one.began_wall_ms), one.ended.map(|ended| second(ended.wall_ms)))).collect()
+}
+
+#[test]
+fn two_faults_are_two_outages_if_all_senders_were_served_between_them() {
+    let (long, short, never) = (&[(8, 14), (24, 99)][..], &[(8, 10), (24, 99)][..], &[(24, 99)][..]);
+    assert_eq!(outages_of_two_faults("east", [long, long]), [(0, Some(8)), (14, Some(24))]);
+    assert_eq!(outages_of_two_faults("east", [&long[..1], &long[..1]])[0], (0, Some(8)));
+    for other in [short, never] {
+        assert_eq!(outages_of_two_faults("east", [long, other]), [(0, Some(24))]);
+    }
+}
+
+#[test]
+fn two_faults_share_an_outage_if_the_second_has_moved_the_service() {
+    let served = &[(8, 14), (24, 99)][..];
+    assert_eq!(outages_of_two_faults("west", [served, served]), [(0, Some(24))]);
+}
+
 #[test]
 fn the_gap_of_one_region_is_no_outage_while_there_is_a_quorum() {
     let mut world = World::new(Setting::WithCanary, &ROWS);
