@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use baton_engine::Command;
+use baton_engine::command::ContactUpdate;
 use baton_engine::managed::{EntryPoint, Health, Observation, Standing, Target};
 use baton_pilot::{PoolerOrder, ROWS, Sighting};
 use baton_plan::since;
@@ -229,13 +230,34 @@ fn observe_balancer(world: &mut World, host: usize, side: Option<usize>, standin
     }));
 }
 
+fn declare_far_off(world: &mut World) {
+    let (request, service, region) = (world.request(), "shop".into(), "far".into());
+    assert!(world.propose(Command::SetService {
+        request,
+        service,
+        region,
+        active: false,
+        reason: "off".into()
+    }));
+}
+
+fn report_far_unreachable(world: &mut World) {
+    let unanswered_ms = ["east", "west"].map(|observer| (observer.to_owned(), 0)).into();
+    let mut update = ContactUpdate { unanswered_ms, ..ContactUpdate::default() };
+    update.coordinators.vanished = 1;
+    assert!(world.propose(Command::ObserveRegions { seen: [("far".to_owned(), update)].into() }));
+    world.wait(11_000);
+}
+
 #[test]
-fn a_planned_move_leaves_a_silent_balancer_behind_only_if_its_host_is_off() {
-    for last_seen in [Some(0), None] {
+fn a_planned_move_leaves_a_silent_balancer_behind_only_if_people_know_that_its_host_is_off() {
+    for (last_seen, tell) in [(Some(0), declare_far_off as fn(&mut World)), (None, report_far_unreachable)] {
         let mut world = with_a_silent_balancer(last_seen);
         assert!(!world.strike(Fault::Move(1)));
         assert!(world.strike(Fault::PowerOff(2)));
         world.wait(20_000);
+        assert!(!world.strike(Fault::Move(1)));
+        tell(&mut world);
         assert!(world.strike(Fault::Move(1)));
     }
 }
@@ -248,7 +270,7 @@ fn a_balancer_that_was_never_seen_pages_while_its_agent_is_dead() {
 }
 
 #[test]
-fn a_balancer_that_misses_a_failover_pages_while_its_host_runs() {
+fn a_balancer_that_misses_a_failover_pages_until_its_host_is_declared_off() {
     let mut world = with_a_silent_balancer(Some(0));
     let page = |world: &World| world.decisions[0].question.clone().map(|question| question.text);
     assert_eq!(page(&world), None);
@@ -259,6 +281,9 @@ fn a_balancer_that_misses_a_failover_pages_while_its_host_runs() {
     assert!(page(&world).unwrap().contains("the balancer at far-1 has last led to east"));
     assert!(world.strike(Fault::PowerOff(2)));
     world.wait(20_000);
+    assert!(page(&world).unwrap().contains("If its host is off, run `baton service set shop far inactive"));
+    declare_far_off(&mut world);
+    world.tick();
     assert!(!page(&world).unwrap_or_default().contains("balancer"));
 }
 

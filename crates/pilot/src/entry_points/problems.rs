@@ -80,8 +80,9 @@ pub(crate) fn concerns(facts: &Facts<'_>) -> Vec<Concern> {
     let are_all_lost = facts.service.entry_points().iter().all(is_lost);
     let all = facts.service.entry_points().into_iter().skip(named).filter(|(_, seen)| is_out_of_line(seen));
     all.map(|one| {
-        let text =
-            format!("for {}, {} {}", facts.service.name, one.0, describe_entry_point(&facts.service, &one.1));
+        let (state, hint) =
+            (describe_entry_point(&facts.service, &one.1), facts.service.hint_at_silent_host(&one.0));
+        let text = format!("for {}, {} {state}{hint}", facts.service.name, one.0);
         let is_overdue = facts.now_ms >= one.1.since_ms.max(facts.side(facts.primary).since_ms) + PATIENCE_MS;
         let needs_person =
             are_all_lost || is_overdue && facts.moving().is_none() && facts.service.misleads(&one);

@@ -4,7 +4,7 @@ use baton_plan::managed::{Capability, Job};
 
 use super::ManagedService;
 use crate::agents::Agent;
-use crate::managed::{EntryPoint, Observation, Role, Standing, Target};
+use crate::managed::{EntryPoint, Next, Observation, Role, Standing, Target};
 
 /// Whether the entry points lead any client to a server that serves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -106,16 +106,37 @@ impl ManagedService<'_> {
         self.regions.agents.by_name.get(entry_point.agent()?)
     }
 
-    /// Whether a pooler or balancer may run. Its silent agent proves nothing, unless its keeper or its region is silent too.
+    /// The side on whose host an entry point runs, and whether its keeper is heard.
+    fn keeper_beside(&self, entry_point: &EntryPoint) -> Option<(&str, bool)> {
+        let region = &self.file.sides.iter().find(|side| entry_point.agent() == Some(&side.agent))?.region;
+        self.lease_of(region).map(|(lease, side)| (region.as_str(), lease.keeper(side).is_some()))
+    }
+
+    /// Whether a pooler or balancer may run. Silence proves nothing, so its host counts as off only if a person has
+    /// said so, or was notified that its whole region is unreachable.
     fn may_run(&self, entry_point: &EntryPoint) -> bool {
-        let side = self.file.sides.iter().find(|side| entry_point.agent() == Some(&side.agent));
-        let is_off = |agent: &Agent| match side.and_then(|side| self.lease_of(&side.region)) {
-            Some((lease, side)) => lease.keeper(side).is_none(),
-            None => self.is_gone(&agent.join.region),
+        let is_off = |agent: &Agent| {
+            let (region, keeper) = (&agent.join.region, self.keeper_beside(entry_point));
+            let is_reported = self.regions.is_silent(region) && self.regions.contacts.expects_return(region);
+            keeper.is_none_or(|(_, is_heard)| !is_heard)
+                && (is_reported
+                    || self.is_declared_lost(region)
+                    || keeper.is_some_and(|(side, _)| self.is_declared_off(side)))
         };
         self.rules.records_entry_points()
             && matches!(entry_point, EntryPoint::Pooler(_) | EntryPoint::Balancer(_))
             && self.agent_beside(entry_point).is_none_or(|agent| agent.live || !is_off(agent))
+    }
+
+    /// A further sentence about an entry point on the host of a side, if nothing is heard from that host.
+    pub fn hint_at_silent_host(&self, entry_point: &EntryPoint) -> String {
+        let is_lost = self.agent_beside(entry_point).is_some_and(|agent| !agent.live);
+        match self.keeper_beside(entry_point) {
+            Some((side, false)) if is_lost && self.may_run(entry_point) => {
+                format!(". If its host is off, run `{}`", Next::DeclareOff(self.name, side))
+            }
+            _ => String::new(),
+        }
     }
 
     /// Whether a pooler or balancer may be sending clients to a side that does not serve them.
@@ -139,7 +160,7 @@ impl ManagedService<'_> {
                 Standing::Unobserved(why) if is_needed => why,
                 _ => return None,
             };
-            Some(format!("{entry_point} could not follow: {why}"))
+            Some(format!("{entry_point} could not follow: {why}{}", self.hint_at_silent_host(entry_point)))
         })
     }
 }
