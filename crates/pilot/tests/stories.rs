@@ -1,7 +1,7 @@
 //! Single stories, and what the pilot says in them.
 
-use baton_engine::clients::{ClientNews, Receipt, Span, Trace};
-use baton_engine::managed::{Next, Wish};
+use baton_engine::clients::{CanaryFailure, CanaryResult, ClientNews, Receipt, Span, Trace};
+use baton_engine::managed::{Health, Next, Wish};
 use baton_engine::{Command, Stamp};
 use baton_lease::Lapse;
 use baton_pilot::{ROWS, Sample};
@@ -752,6 +752,31 @@ fn a_receipt_does_not_include_the_refusals_before_its_outage() {
     let samples = [Sample { trace, ..Sample::default() }];
     let news = baton_pilot::client_news(&world.state, "shop", (&samples, true), 0, world.now());
     assert!(matches!(&news, Some(ClientNews::Ended(receipts)) if receipts[0].last == began), "{news:?}");
+}
+
+#[test]
+fn a_sender_that_starts_during_an_outage_does_not_delay_its_beginning() {
+    let mut world = World::new(Setting::Database, &ROWS);
+    let began = world.now();
+    world.record_clients(ClientNews::Measured(false));
+    assert!(world.strike(Fault::PowerOff(0)));
+    world.until(|world| world.decisions[0].health == Health::Down);
+    let now = world.now();
+    let sample = |since_ms: u64, spans: Vec<Span>| {
+        let failure =
+            CanaryFailure { since_ms, is_refusal: false, message: "no answer".into(), successors: [].into() };
+        let results =
+            vec![CanaryResult { sender: "north".into(), side: "east".into(), failure: Some(failure) }];
+        Sample { trace: Trace { at: now, spans, ..Trace::default() }, results, ..Sample::default() }
+    };
+    let ago_ms = now.time_ms - began.time_ms;
+    let success = Span { first_ago_ms: ago_ms, last_ago_ms: ago_ms, sent_ago_ms: ago_ms, ..Span::default() };
+    let samples = [sample(began.time_ms, vec![success]), sample(now.time_ms - 1000, Vec::new())];
+    let news = baton_pilot::client_news(&world.state, "shop", (&samples, true), 0, now);
+    assert!(
+        matches!(news, Some(ClientNews::Began { last_wall_ms: Some(ms), .. }) if ms == began.wall_ms),
+        "{news:?}"
+    );
 }
 
 #[test]
