@@ -162,7 +162,10 @@ fn render_service(service: &Service) -> String {
         .iter()
         .filter(|one| service.needs_person && service.down_since.is_none() && !one.is_in_line)
     {
-        let _ = writeln!(text, "  also: {} {}", printable(&one.name), printable(&one.summary));
+        let line = format!("{} {}", one.name, one.summary);
+        if !problem.what.contains(&line) {
+            let _ = writeln!(text, "  also: {}", printable(&line));
+        }
     }
     text
 }
