@@ -102,9 +102,11 @@ pub fn client_news(
         return None;
     }
     let arrival = state.managed(name, now).map_or(Arrival::Unknown, |service| service.arrival());
-    // This comes first, because a gap counts as seen once the log has its results.
-    if let Some(receipts) = end_before_relapse(state, name, samples, arrival, now) {
-        return Some(ClientNews::Ended(receipts));
+    // This comes first, because a gap counts as seen once the log has its results. It waits for a move, whose loss
+    // goes to the outage that is open when the move ends.
+    let earlier_end = end_before_relapse(state, name, samples, arrival, now);
+    if earlier_end.is_some() && !state.is_moving(name) {
+        return earlier_end.map(ClientNews::Ended);
     }
     let results = Vec::from_iter(samples.iter().flat_map(|sample| sample.results.clone()));
     let is_inherited =
@@ -117,6 +119,7 @@ pub fn client_news(
         return Some(ClientNews::Measured(is_measured));
     }
     if let Some(outage) = clients.open_outage()
+        && earlier_end.is_none()
         && !matches!(judged.health_for_clients(), Health::Down | Health::Unknown)
         && !matches!(arrival, Arrival::Since(ms) if ms > now.time_ms)
         // Without a repair, a commit proves too little: a server also commits its own maintenance.
@@ -165,9 +168,9 @@ fn end_before_relapse(
         Arrival::Barred => return None,
     };
     let Relapse { gap, before, after } = Relapse::find(samples, outage.began_wall_ms, arrived_wall_ms)?;
-    // The loss of a move belongs to the outage that is open when the move ends.
+    // A move after the relapse has already added its loss to this outage.
     let mut targets = before.iter().filter_map(|sample| Some(sample.trace.spans.last()?.target.as_str()));
-    let has_stayed = !state.is_moving(name) && targets.all(|side| record.canary_sides().contains(&side));
+    let has_stayed = targets.all(|side| record.canary_sides().contains(&side));
     let begins_outage = gap.until.is_none() || missed_gap(clients, &after).is_some();
     (has_stayed && begins_outage).then(|| receipts(clients, outage, &before, (0, arrival), now))
 }

@@ -716,9 +716,11 @@ fn outages_of_two_faults(side: &str, senders: [&[(u64, u64)]; 2]) -> Vec<(i64, O
 
 #[test]
 fn two_faults_are_two_outages_if_all_senders_were_served_between_them() {
-    let (long, short, never) = (&[(8, 14), (24, 99)][..], &[(8, 10), (24, 99)][..], &[(24, 99)][..]);
+    let (long, short, never) = (&[(8, 14), (24, 99)][..], &[(8, 9), (24, 99)][..], &[(24, 99)][..]);
     assert_eq!(outages_of_two_faults("east", [long, long]), [(0, Some(8)), (14, Some(24))]);
     assert_eq!(outages_of_two_faults("east", [&long[..1], &long[..1]])[0], (0, Some(8)));
+    let brief = &[(1, 14), (24, 99)][..];
+    assert_eq!(outages_of_two_faults("east", [brief, brief]), [(0, Some(1)), (14, Some(24))]);
     for other in [short, never] {
         assert_eq!(outages_of_two_faults("east", [long, other]), [(0, Some(24))]);
     }

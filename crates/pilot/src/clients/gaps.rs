@@ -9,8 +9,8 @@ use super::{REPORT_DELAY_MS, Sample};
 pub(super) const MIN_UNSEEN_GAP_MS: u64 = 3000;
 /// No sender reports a failure so soon after its last success.
 const UNNOTICED_MS: i64 = 2000;
-/// Two gaps are separate outages if all senders were served for this long between them.
-const MIN_SERVED_MS: i64 = 3000;
+/// Two gaps are separate outages if all senders were served for this long between them. Clients see up to 2 s more.
+const MIN_SERVED_MS: i64 = 1500;
 
 /// A gap that begins while the outage of an earlier one is still open.
 pub(super) struct Relapse {
@@ -24,13 +24,19 @@ pub(super) struct Relapse {
 impl Relapse {
     /// The first one since an outage began. Clients count as served only since they arrive.
     pub(super) fn find(samples: &[Sample], began_wall_ms: i64, arrived_wall_ms: i64) -> Option<Relapse> {
-        let is_long = |gap: &Gap| gap.ms >= MIN_UNSEEN_GAP_MS && !ends_before(gap, began_wall_ms);
-        let mut gaps = Vec::from_iter(samples.iter().flat_map(|sample| sample.trace.gaps()).filter(is_long));
+        let is_long = |gap: &Gap| gap.ms >= MIN_UNSEEN_GAP_MS;
+        let mut gaps = Vec::new();
+        for sample in samples {
+            let mut own = sample.trace.gaps().into_iter().filter(|gap| !ends_before(gap, began_wall_ms));
+            // The outage's own gap counts at any length.
+            gaps.extend(own.next().filter(|gap| gap.until.is_some() || is_long(gap)));
+            gaps.extend(own.filter(is_long));
+        }
         gaps.sort_by_key(|gap| gap.from.wall_ms);
         let mut served_ms = arrived_wall_ms;
         for &[earlier, gap] in gaps.array_windows() {
             served_ms = served_ms.max(earlier.until?.wall_ms);
-            if gap.from.wall_ms >= served_ms + MIN_SERVED_MS {
+            if is_long(&gap) && gap.from.wall_ms >= served_ms + MIN_SERVED_MS {
                 let wall_ms = |trace: &Trace, ago_ms: u64| trace.stamp(ago_ms).wall_ms;
                 let before =
                     select(samples, |trace, span| wall_ms(trace, span.first_ago_ms) <= gap.from.wall_ms);
@@ -50,9 +56,12 @@ fn select(samples: &[Sample], keeps: impl Fn(&Trace, &Span) -> bool) -> Vec<Samp
     selected
 }
 
-/// A gap that ends just as an outage begins is that of the outage before.
+/// A gap that begins before an outage, and ends just as that begins, belongs to the outage before.
 fn ends_before(gap: &Gap, began_wall_ms: i64) -> bool {
-    gap.until.is_some_and(|until| until.wall_ms <= began_wall_ms.saturating_add_unsigned(SAME_MOMENT_MS))
+    gap.from.wall_ms < began_wall_ms.saturating_sub_unsigned(SAME_MOMENT_MS)
+        && gap
+            .until
+            .is_some_and(|until| until.wall_ms <= began_wall_ms.saturating_add_unsigned(SAME_MOMENT_MS))
 }
 
 /// The last success before a failure. The failure may have just ended, because the log follows the reports with a delay.
