@@ -288,6 +288,23 @@ fn a_balancer_that_misses_a_failover_pages_until_its_host_is_declared_off() {
 }
 
 #[test]
+fn a_balancer_in_a_region_that_returns_pages_only_if_its_agent_stays_away() {
+    let mut world = with_a_silent_balancer(None);
+    assert!(world.strike(Fault::PowerOff(2)));
+    let pages =
+        |world: &World| world.decisions[0].question.as_ref().is_some_and(|one| one.text.contains("balancer"));
+    report_far_unreachable(&mut world);
+    world.wait(20_000);
+    assert!(!pages(&world));
+    let update = ContactUpdate { heard_by: ["east".to_owned()].into(), ..ContactUpdate::default() };
+    assert!(world.propose(Command::ObserveRegions { seen: [("far".to_owned(), update)].into() }));
+    world.wait(10_000);
+    assert!(!pages(&world));
+    world.wait(10_000);
+    assert!(pages(&world));
+}
+
+#[test]
 fn a_route_that_hangs_does_not_outlast_its_primary() {
     let mut world = World::new(Setting::WithApplication, &ROWS);
     let is_route = |attempt: &Attempt| attempt.verb == "route" && attempt.phase == Phase::Begun;

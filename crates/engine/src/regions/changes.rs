@@ -126,10 +126,13 @@ impl Contacts {
     }
 
     /// The expected returns that this entry has brought.
-    pub(crate) fn take_returns(&mut self, at: Moment) -> Vec<String> {
-        self.reported_silent
-            .extract_if(.., |region| self.heard_again.get(region) == Some(&at.index))
-            .collect()
+    pub(crate) fn take_returns(&mut self, at: Moment, rules: Rules) -> Vec<String> {
+        let has_returned = |region: &String| self.heard_again.get(region) == Some(&at.index);
+        let regions = Vec::from_iter(self.reported_silent.extract_if(.., has_returned));
+        if rules.records_entry_points() {
+            self.reported_return_ms.extend(regions.iter().map(|region| (region.clone(), at.stamp.time_ms)));
+        }
+        regions
     }
 
     pub(crate) fn pass_on(&mut self, finally: String, isolations: Vec<InheritedIsolation>) {

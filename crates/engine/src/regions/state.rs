@@ -7,7 +7,7 @@ use std::ops::Deref;
 
 use baton_plan::plan::RegionLoss;
 use baton_plan::since::Rules;
-use baton_plan::stored::{since_2, since_3, since_4, since_5};
+use baton_plan::stored::{since_2, since_3, since_4, since_5, since_8};
 use serde::{Deserialize, Serialize};
 
 use crate::legacy::Recorded;
@@ -156,6 +156,9 @@ pub struct Contacts {
     /// By run of `finally`: the isolations of the plan that it follows.
     #[serde(with = "since_5")]
     pub(super) inherited: BTreeMap<String, Vec<InheritedIsolation>>,
+    /// By region: the cluster time at which people were last notified of its return.
+    #[serde(with = "since_8")]
+    pub(super) reported_return_ms: BTreeMap<String, u64>,
     /// The region and the run of each isolation whose undo the command under way has begun.
     #[serde(skip)]
     pub(super) undone: Vec<(String, String)>,
@@ -213,6 +216,11 @@ impl Contacts {
     /// Whether a person has declared the region lost, and it has not come back from a silence since.
     pub(crate) fn is_still_declared(&self, region: &str, lost: &Lost) -> bool {
         lost.isolated_by.is_none() && self.heard_again.get(region).is_none_or(|index| *index < lost.at.index)
+    }
+
+    /// When people were last notified that the region answers again, in cluster time.
+    pub(crate) fn reported_return_ms(&self, region: &str) -> Option<u64> {
+        self.reported_return_ms.get(region).copied()
     }
 
     /// Whether a coordinator hears the region.

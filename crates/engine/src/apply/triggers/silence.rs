@@ -71,7 +71,7 @@ impl State {
 
     /// Notifies people of the regions that were silent or isolated, and are heard again.
     pub(crate) fn report_returns(&mut self, at: Moment) {
-        for region in self.contacts.take_returns(at) {
+        for region in self.contacts.take_returns(at, self.rules()) {
             self.forget_problems_in(&region);
             self.shared_questions.end_loss(&region);
             let message =

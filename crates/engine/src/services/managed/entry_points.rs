@@ -6,6 +6,9 @@ use super::ManagedService;
 use crate::agents::Agent;
 use crate::managed::{EntryPoint, Next, Observation, Role, Standing, Target};
 
+/// An agent has this long to correct its entry points, once it or its region is back.
+const RETURN_TIMEOUT_MS: u64 = 15_000;
+
 /// Whether the entry points lead any client to a server that serves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Arrival {
@@ -146,7 +149,13 @@ impl ManagedService<'_> {
             Target::Unknown => self.agent_beside(entry_point).is_none_or(|agent| !agent.live),
             Target::Nowhere => false,
         };
-        is_astray && self.may_run(entry_point)
+        let is_returning = |agent: &Agent| {
+            let region_ms = self.regions.contacts.reported_return_ms(&agent.join.region);
+            let returned_ms = region_ms.max(agent.live.then_some(agent.since_ms));
+            matches!(seen.standing, Standing::Unobserved(_))
+                && returned_ms.is_some_and(|ms| self.now.time_ms < ms + RETURN_TIMEOUT_MS)
+        };
+        is_astray && self.may_run(entry_point) && !self.agent_beside(entry_point).is_some_and(is_returning)
     }
 
     /// Why a planned move to this side would strand clients that are served now.
