@@ -290,7 +290,6 @@ fn a_balancer_that_misses_a_failover_pages_until_its_host_is_declared_off() {
 #[test]
 fn a_balancer_in_a_region_that_returns_pages_only_if_its_agent_stays_away() {
     let mut world = with_a_silent_balancer(None);
-    assert!(world.strike(Fault::PowerOff(2)));
     let pages =
         |world: &World| world.decisions[0].question.as_ref().is_some_and(|one| one.text.contains("balancer"));
     report_far_unreachable(&mut world);

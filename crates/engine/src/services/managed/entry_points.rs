@@ -115,14 +115,17 @@ impl ManagedService<'_> {
         self.lease_of(region).map(|(lease, side)| (region.as_str(), lease.keeper(side).is_some()))
     }
 
+    fn is_reported_silent(&self, region: &str) -> bool {
+        self.regions.is_silent(region) && self.regions.contacts.expects_return(region)
+    }
+
     /// Whether a pooler or balancer may run. Silence proves nothing, so its host counts as off only if a person has
     /// said so, or was notified that its whole region is unreachable.
     fn may_run(&self, entry_point: &EntryPoint) -> bool {
         let is_off = |agent: &Agent| {
             let (region, keeper) = (&agent.join.region, self.keeper_beside(entry_point));
-            let is_reported = self.regions.is_silent(region) && self.regions.contacts.expects_return(region);
             keeper.is_none_or(|(_, is_heard)| !is_heard)
-                && (is_reported
+                && (self.is_reported_silent(region)
                     || self.is_declared_lost(region)
                     || keeper.is_some_and(|(side, _)| self.is_declared_off(side)))
         };
@@ -149,11 +152,13 @@ impl ManagedService<'_> {
             Target::Unknown => self.agent_beside(entry_point).is_none_or(|agent| !agent.live),
             Target::Nowhere => false,
         };
+        // A keeper can be heard before the rest of its region.
         let is_returning = |agent: &Agent| {
             let region_ms = self.regions.contacts.reported_return_ms(&agent.join.region);
             let returned_ms = region_ms.max(agent.live.then_some(agent.since_ms));
             matches!(seen.standing, Standing::Unobserved(_))
-                && returned_ms.is_some_and(|ms| self.now.time_ms < ms + RETURN_TIMEOUT_MS)
+                && (self.is_reported_silent(&agent.join.region)
+                    || returned_ms.is_some_and(|ms| self.now.time_ms < ms + RETURN_TIMEOUT_MS))
         };
         is_astray && self.may_run(entry_point) && !self.agent_beside(entry_point).is_some_and(is_returning)
     }
