@@ -243,8 +243,8 @@ pub fn lapse_news(state: &State, name: &str, lapse: Lapse, now: Stamp) -> Option
 /// When the server last refused a sender. Only one whose requests have failed otherwise since can tell, so the last `status` stands in.
 fn last_refusal_wall_ms(judged: &Judged<'_>, samples: &[Sample], now: Stamp) -> Option<i64> {
     // The failures of a sender that has just started begin with that start.
-    let witnesses = samples.iter().filter(|sample| !sample.trace.spans.is_empty());
-    let failures = witnesses.flat_map(|sample| &sample.results).filter_map(|result| result.failure.as_ref());
+    let working = samples.iter().filter(|sample| !sample.trace.spans.is_empty());
+    let failures = working.flat_map(|sample| &sample.results).filter_map(|result| result.failure.as_ref());
     let since_ms = failures.filter(|failure| !failure.is_refusal).map(|failure| failure.since_ms).max();
     match (since_ms, judged) {
         (Some(ms), _) => Some(stamp_at(ms, now).wall_ms),

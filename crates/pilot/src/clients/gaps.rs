@@ -17,7 +17,7 @@ pub(super) struct Relapse {
     pub(super) gap: Gap,
     /// The samples without the successes after that gap.
     pub(super) before: Vec<Sample>,
-    /// The samples without the successes before the earlier gap.
+    /// The samples from the end of the earlier gaps on.
     pub(super) after: Vec<Sample>,
 }
 
