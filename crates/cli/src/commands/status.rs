@@ -1,7 +1,10 @@
 //! `baton status`: what is down, what Baton is doing, and what needs a person.
 
-use baton_client::Search;
-use baton_client::view::Health;
+use std::time::Duration;
+
+use baton_client::view::{ClusterStatus, Health};
+use baton_client::{Error, Search};
+use tokio::time::{Instant, sleep};
 
 use crate::commands::cluster::status_failure;
 use crate::commands::flags::QueryArgs;
@@ -11,6 +14,9 @@ use crate::output;
 use crate::render::Summary;
 
 const MAX_ASKING_RUNS: u32 = 5000;
+/// An election, or a late answer on a busy host, hides the leader for less than this.
+const LEADER_TIMEOUT: Duration = Duration::from_secs(2);
+const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Flags of `baton status`.
 #[derive(Debug, clap::Args)]
@@ -26,7 +32,7 @@ pub(crate) struct StatusArgs {
 
 pub(crate) async fn run(StatusArgs { service, strict, query }: StatusArgs) -> Result<Exit, Failure> {
     let client = query.connection.client()?;
-    let mut cluster = client.cluster_status().await.map_err(status_failure)?;
+    let mut cluster = await_leader(|| client.cluster_status()).await.map_err(status_failure)?;
     cluster.warnings.extend(Layout::default().root_key_warning());
     let is_stale = cluster.leader.is_none();
     let mut asking = Search::default();
@@ -58,4 +64,40 @@ pub(crate) async fn run(StatusArgs { service, strict, query }: StatusArgs) -> Re
         (_, true) => Exit::InvalidPlan,
         _ => Exit::Done,
     })
+}
+
+/// The first status that names a leader, or else the last one.
+async fn await_leader<F: Future<Output = Result<ClusterStatus, Error>>>(
+    mut ask: impl FnMut() -> F,
+) -> Result<ClusterStatus, Error> {
+    let mut status = ask().await?;
+    let deadline = Instant::now() + LEADER_TIMEOUT;
+    while status.leader.is_none() && Instant::now() < deadline {
+        sleep(RETRY_INTERVAL).await;
+        status = ask().await?;
+    }
+    Ok(status)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    async fn leader_after(answers: impl IntoIterator<Item = Option<u64>>) -> Option<u64> {
+        let mut answers = answers.into_iter();
+        let ask = || {
+            std::future::ready(Ok(ClusterStatus {
+                leader: answers.next().unwrap(),
+                ..ClusterStatus::default()
+            }))
+        };
+        await_leader(ask).await.unwrap().leader
+    }
+
+    #[tokio::test]
+    async fn only_a_lasting_lack_of_a_leader_is_reported() {
+        assert_eq!(leader_after([Some(1)]).await, Some(1));
+        assert_eq!(leader_after([None, Some(2)]).await, Some(2));
+        assert_eq!(leader_after(std::iter::repeat(None)).await, None);
+    }
 }
