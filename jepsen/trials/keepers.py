@@ -143,8 +143,10 @@ def a_listener_beyond_the_protected_address_is_a_problem(pair: Pair) -> None:
 
 
 def a_sender_of_the_log_is_the_only_connection_that_stays_open(pair: Pair) -> None:
+    pair.await_master("east")
     with entered("west"):
-        sender, client = connect("east"), connect("east")
+        # No other connection can share a port that was bound.
+        sender, client = socket.create_connection((ADDRESS["east"], 6379), 30, (ADDRESS["west"], 0)), connect("east")
     host, port = sender.getsockname()
     pair.world.spawn("sender", "east", "bash", "-c", f"exec -a 'postgres: walsender copy {host}({port}) streaming' sleep 900")
     wait_for("the rule", lambda: str(port) in nft("east", "list chain inet baton-lease-cache.east senders"))

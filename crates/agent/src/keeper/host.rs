@@ -97,12 +97,14 @@ fn check_servers(shared: &Shared, senders: &mut Senders) -> anyhow::Result<()> {
         }
     }
 
-    let standbys = Vec::from_iter(processes.iter().filter_map(|process| process.standby()));
+    let standbys = Vec::from_iter(
+        processes.iter().filter_map(|process| process.standby().filter(|_| process.shares_network())),
+    );
     let is_any_closed = shared.sides().values().any(|side| side.is_enforced() && !side.is_open());
     let mut connections = Vec::new();
-    if is_any_closed || standbys != senders.standbys {
+    if is_any_closed || standbys != senders.found {
         connections = connections::list().context("cannot list the connections; load the module tcp_diag")?;
-        *senders = Senders::find(standbys, &connections);
+        *senders = Senders::find(&standbys, &connections);
     }
     let mut waiting = Vec::new();
     for (service, side) in shared.sides().iter_mut().filter(|(_, side)| side.is_enforced()) {
@@ -130,20 +132,22 @@ fn check_servers(shared: &Shared, senders: &mut Senders) -> anyhow::Result<()> {
 /// The connections by which servers on this host send their logs.
 #[derive(Default)]
 struct Senders {
-    standbys: Vec<Standby>,
+    /// A standby whose connection was not found is missing here, so the next check searches again.
+    found: Vec<Standby>,
     connections: Vec<Connection>,
 }
 
 impl Senders {
-    fn find(standbys: Vec<Standby>, all: &[Connection]) -> Senders {
+    fn find(standbys: &[Standby], all: &[Connection]) -> Senders {
         let find = |standby: &Standby| {
             let fits = |one: &&Connection| {
                 one.remote.port() == standby.port && standby.host.is_none_or(|host| host == one.remote.ip())
             };
             // A client of another server may use the same port.
             let [one] = Vec::from_iter(all.iter().filter(fits))[..] else { return None };
-            (one.user == standby.user).then(|| one.clone())
+            (one.user == standby.user).then(|| (*standby, one.clone()))
         };
-        Senders { connections: standbys.iter().filter_map(find).collect(), standbys }
+        let (found, connections) = standbys.iter().filter_map(find).unzip();
+        Senders { found, connections }
     }
 }
