@@ -304,6 +304,21 @@ fn a_balancer_in_a_region_that_returns_pages_only_if_its_agent_stays_away() {
 }
 
 #[test]
+fn people_who_would_not_learn_of_a_pooler_in_an_unreachable_region_are_warned() {
+    for (setting, events, is_warned) in [
+        (Setting::WithPooler, "needs_person", true),
+        (Setting::WithPooler, "needs_person, region_silent", false),
+        (Setting::WithPooler, "succeeded", false),
+        (Setting::Three, "needs_person", false),
+    ] {
+        let mut world = World::new(setting, &ROWS);
+        let spec = format!("{{on: [{events}], command: [page]}}");
+        assert!(world.register_document("Notification", "oncall", &spec));
+        assert_eq!(world.state.silence_warning().is_some(), is_warned, "{events}");
+    }
+}
+
+#[test]
 fn a_route_that_hangs_does_not_outlast_its_primary() {
     let mut world = World::new(Setting::WithApplication, &ROWS);
     let is_route = |attempt: &Attempt| attempt.verb == "route" && attempt.phase == Phase::Begun;

@@ -217,8 +217,12 @@ impl World {
         let side = |side: usize| format!("{{region: {0}, agent: {0}-1, host: 10.0.0.{side}}}", REGIONS[side]);
         let sides = format!("[{}]", Vec::from_iter(self.members().map(side)).join(", "));
         let spec = format!("{{sides: {sides}, failover: automatic, {keys}, commands: {{{commands}}}}}");
+        self.register_document("Service", name, &spec)
+    }
+
+    pub(crate) fn register_document(&mut self, kind: &str, name: &str, spec: &str) -> bool {
         let source =
-            format!("{{apiVersion: baton/v1, kind: Service, metadata: {{name: {name}}}, spec: {spec}}}");
+            format!("{{apiVersion: baton/v1, kind: {kind}, metadata: {{name: {name}}}, spec: {spec}}}");
         let checked = baton_plan::check_automation(&source, baton_plan::builtin());
         let automation = checked
             .unwrap_or_else(|problems| panic!("{}", baton_plan::problem::render(&source, name, &problems)));

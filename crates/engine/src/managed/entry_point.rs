@@ -86,6 +86,11 @@ impl EntryPoint {
             EntryPoint::Route => None,
         }
     }
+
+    /// Whether it is a pooler or balancer, which only the agent on its host can redirect.
+    pub(crate) fn is_proxy(&self) -> bool {
+        matches!(self, EntryPoint::Pooler(_) | EntryPoint::Balancer(_))
+    }
 }
 
 impl fmt::Display for EntryPoint {

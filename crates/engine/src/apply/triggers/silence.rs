@@ -59,7 +59,29 @@ impl State {
         self.rules().notifies_silence_once()
             && self.contacts.is_falling_silent(region, self.stamp.time_ms)
             && !self.agents.has_live_in(region)
-            && !self.subscribers(NotificationEvent::RegionSilent, |_| true).is_empty()
+            && self.has_subscriber(NotificationEvent::RegionSilent)
+    }
+
+    /// A warning, if people get pages but not `region_silent`, which replaces the page about a pooler or balancer.
+    pub fn silence_warning(&self) -> Option<String> {
+        if self.has_subscriber(NotificationEvent::RegionSilent)
+            || !self.has_subscriber(NotificationEvent::NeedsPerson)
+        {
+            return None;
+        }
+        let has_proxy = |name: &&str| {
+            let all = self.managed(name, self.stamp).map(|service| service.entry_points());
+            !self.is_watched(name) && all.iter().flatten().any(|(entry_point, _)| entry_point.is_proxy())
+        };
+        let name = self.service_names().find(has_proxy)?;
+        Some(format!(
+            "nobody is notified if a pooler or balancer of {name} misses a failover in an unreachable region; \
+             add the event `region_silent` to a notification"
+        ))
+    }
+
+    fn has_subscriber(&self, event: NotificationEvent) -> bool {
+        !self.subscribers(event, |_| true).is_empty()
     }
 
     /// Notes that people must be notified when the region is heard again.

@@ -130,7 +130,7 @@ impl ManagedService<'_> {
                     || keeper.is_some_and(|(side, _)| self.is_declared_off(side)))
         };
         self.rules.records_entry_points()
-            && matches!(entry_point, EntryPoint::Pooler(_) | EntryPoint::Balancer(_))
+            && entry_point.is_proxy()
             && self.agent_beside(entry_point).is_none_or(|agent| agent.live || !is_off(agent))
     }
 

@@ -40,6 +40,7 @@ impl OperatorService {
             status.agents = view::agents(state);
             status.runs_kept_days = state.retention.keep_ms.and_then(|ms| u32::try_from(ms / DAY_MS).ok());
             status.warnings.extend(state.host_warnings());
+            status.warnings.extend(state.silence_warning());
             status.warnings.extend(super::drivers::due_applies(state));
             status.warnings.extend(state.service_names().flat_map(|name| baton_pilot::notes(state, name)));
             state.reconciliation.question()
