@@ -11,6 +11,7 @@ mod findings;
 mod hints;
 mod keeper;
 mod laws;
+mod outages;
 mod rescue;
 mod restart;
 mod rules;
