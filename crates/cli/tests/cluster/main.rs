@@ -26,7 +26,6 @@ mod drills;
 mod every_call;
 mod footprint;
 mod forecast;
-mod guides;
 mod http;
 mod journals;
 mod lasts;

@@ -1,4 +1,10 @@
 //! The two tutorials, with real servers. `.ci/run` and `scripts/soak trials` play the other trials.
+//!
+//! They run as printed, so with the timeouts of production, and cannot share the processors with the tests in
+//! `cluster`. Cargo runs one test program at a time.
+
+#[path = "../../skip.rs"]
+mod skip;
 
 use std::path::Path;
 use std::process::Command;
