@@ -94,7 +94,7 @@ mod tests {
         await_leader(ask).await.unwrap().leader
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn only_a_lasting_lack_of_a_leader_is_reported() {
         assert_eq!(leader_after([Some(1)]).await, Some(1));
         assert_eq!(leader_after([None, Some(2)]).await, Some(2));
