@@ -142,14 +142,40 @@ def a_listener_beyond_the_protected_address_is_a_problem(pair: Pair) -> None:
     pair.cluster.await_problem("cache", "also listens", False)
 
 
-def a_sender_of_the_log_is_the_only_connection_that_stays_open(pair: Pair) -> None:
-    pair.await_master("east")
+def connect_from_west(port: int = 0, timeout_s: float = 30) -> socket.socket:
+    """No other connection can share a port that was bound."""
     with entered("west"):
-        # No other connection can share a port that was bound.
-        sender, client = socket.create_connection((ADDRESS["east"], 6379), 30, (ADDRESS["west"], 0)), connect("east")
+        return socket.create_connection((ADDRESS["east"], 6379), timeout_s, (ADDRESS["west"], port))
+
+
+def is_spared(port: int) -> bool:
+    return str(port) in nft("east", "list chain inet baton-lease-cache.east senders")
+
+
+def start_sender(pair: Pair) -> tuple[socket.socket, int]:
+    """A connection that east's keeper takes for PostgreSQL's replication, and its port."""
+    pair.await_master("east")
+    sender = connect_from_west()
     host, port = sender.getsockname()
     pair.world.spawn("sender", "east", "bash", "-c", f"exec -a 'postgres: walsender copy {host}({port}) streaming' sleep 900")
-    wait_for("the rule", lambda: str(port) in nft("east", "list chain inet baton-lease-cache.east senders"))
+    wait_for("the rule", lambda: is_spared(port))
+    return sender, port
+
+
+def no_client_takes_the_place_of_a_sender(pair: Pair) -> None:
+    sender, port = start_sender(pair)
+    # A reset frees the port at once.
+    sender.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    sender.close()
+    with contextlib.suppress(TimeoutError), connect_from_west(port, timeout_s=1):
+        assert not is_spared(port), "the fence would spare this client"
+    pair.world.kill("sender", "east")
+    with connect_from_west(port) as client:
+        assert write(client) == "written" and not is_spared(port)
+
+
+def a_sender_of_the_log_is_the_only_connection_that_stays_open(pair: Pair) -> None:
+    (sender, port), client = start_sender(pair), connect_from_west()
     pair.cluster.json("trigger", "disable", "cache-down", "--reason", "only the ports shall close")
     pair.world.kill("keeper", "east")
     wait_for("the end of the lease", lambda: write("east") == "closed")
@@ -157,7 +183,7 @@ def a_sender_of_the_log_is_the_only_connection_that_stays_open(pair: Pair) -> No
     pair.world.kill("sender", "east")
     pair.world.spawn("keeper", "east")
     pair.await_master("east")
-    wait_for("the end of the rule", lambda: str(port) not in nft("east", "list chain inet baton-lease-cache.east senders"))
+    wait_for("the end of the rule", lambda: not is_spared(port))
     pair.cluster.json("trigger", "enable", "cache-down")
 
 
@@ -451,6 +477,7 @@ CHAPTERS: list[Callable[[Pair], None]] = [
     renewals_do_not_change_the_firewall,
     idle_connections_do_not_exhaust_a_keeper,
     a_listener_beyond_the_protected_address_is_a_problem,
+    no_client_takes_the_place_of_a_sender,
     a_sender_of_the_log_is_the_only_connection_that_stays_open,
     a_frozen_keeper_leaves_no_second_writer,
     a_mistyped_port_opens_nothing,

@@ -24,7 +24,7 @@ pub(super) const SLOTS: Range<u8> = IDLE + 1..TIMERS;
 /// It is never started, because a keeper of release 0.5.0 would take it for the chosen one.
 const IDLE: u8 = 0;
 const IS_RESET: Condition = Condition::Bits { offset: 13, mask: 4, value: 4 };
-const IS_NO_SYN: Condition = Condition::Bits { offset: 13, mask: 2, value: 0 };
+const IS_SYN: Condition = Condition::Bits { offset: 13, mask: 2, value: 2 };
 /// The signal that chooses a timer is its number with this bit.
 const CHOOSE: u8 = 0x80;
 
@@ -217,19 +217,19 @@ fn write_gate<'a, 'b>(batch: &'a mut Batch<'b>, (gate, chosen): Setting) -> &'a 
     batch.delete_rules(Chain::Gate).add_rules(&rules)
 }
 
-/// No new connection can take the place of a sender that has ended.
-fn sender_rules(sender: &Connection) -> [Rule; 2] {
-    [(End::Source, End::Destination), (End::Destination, End::Source)].map(|(own, other)| Rule {
-        chain: Chain::Senders,
-        conditions: vec![
+/// No new connection can take the place of a sender that has ended, even while the gate is open.
+fn sender_rules(sender: &Connection) -> impl Iterator<Item = Rule> {
+    [(End::Source, End::Destination), (End::Destination, End::Source)].into_iter().flat_map(|(own, other)| {
+        let conditions = vec![
             Condition::Protocol(TCP),
             Condition::Port(own, sender.local.port()),
             Condition::Port(other, sender.remote.port()),
             is_host(own, sender.local.ip()),
             is_host(other, sender.remote.ip()),
-            IS_NO_SYN,
-        ],
-        verdict: Verdict::Accept,
+        ];
+        // The client repeats a dropped SYN, and gets through once the keeper has deleted these rules.
+        [([&conditions[..], &[IS_SYN]].concat(), Verdict::Drop), (conditions, Verdict::Accept)]
+            .map(|(conditions, verdict)| Rule { chain: Chain::Senders, conditions, verdict })
     })
 }
 
@@ -256,7 +256,7 @@ fn port_rules(protected: &[SocketAddr], can_rewrite: bool) -> Vec<Rule> {
             ];
             // A refusal resets only the sender, and the client would go on waiting for this answer.
             let rewrite = (end == End::Source && can_rewrite).then_some(Verdict::TurnIntoReset);
-            let verdicts = [Verdict::Jump(Chain::Gate), Verdict::Jump(Chain::Senders)]
+            let verdicts = [Verdict::Jump(Chain::Senders), Verdict::Jump(Chain::Gate)]
                 .into_iter()
                 .chain(rewrite)
                 .chain([refusal]);
