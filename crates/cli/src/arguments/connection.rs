@@ -135,7 +135,11 @@ impl Connection {
         if let Some(name) = target.context.as_ref().filter(|name| self.needs_context_flag(name)) {
             suggestions::need_context(name);
         }
-        Ok(target.connect()?.with_deadline(self.timeout.unwrap_or(DEFAULT_TIMEOUT)))
+        Ok(target.connect()?.with_deadline(self.timeout()))
+    }
+
+    pub(crate) fn timeout(&self) -> Duration {
+        self.timeout.unwrap_or(DEFAULT_TIMEOUT)
     }
 
     /// Whether a command without the given `--context` would go to another cluster than this one.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use baton_client::view::{ClusterStatus, Health};
 use baton_client::{Error, Search};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::commands::cluster::status_failure;
 use crate::commands::flags::QueryArgs;
@@ -32,7 +32,8 @@ pub(crate) struct StatusArgs {
 
 pub(crate) async fn run(StatusArgs { service, strict, query }: StatusArgs) -> Result<Exit, Failure> {
     let client = query.connection.client()?;
-    let mut cluster = await_leader(|| client.cluster_status()).await.map_err(status_failure)?;
+    let mut cluster =
+        await_leader(query.connection.timeout(), || client.cluster_status()).await.map_err(status_failure)?;
     cluster.warnings.extend(Layout::default().root_key_warning());
     let is_stale = cluster.leader.is_none();
     let mut asking = Search::default();
@@ -66,15 +67,21 @@ pub(crate) async fn run(StatusArgs { service, strict, query }: StatusArgs) -> Re
     })
 }
 
-/// The first status that names a leader, or else the last one.
+/// The first status that names a leader, or else the last one within the `timeout`.
 async fn await_leader<F: Future<Output = Result<ClusterStatus, Error>>>(
+    timeout: Duration,
     mut ask: impl FnMut() -> F,
 ) -> Result<ClusterStatus, Error> {
+    let deadline = Instant::now() + timeout;
     let mut status = ask().await?;
-    let deadline = Instant::now() + LEADER_TIMEOUT;
-    while status.leader.is_none() && Instant::now() < deadline {
-        sleep(RETRY_INTERVAL).await;
-        status = ask().await?;
+    let first_answer = Instant::now();
+    while status.leader.is_none() && first_answer.elapsed() < LEADER_TIMEOUT {
+        let ask_again = async {
+            sleep(RETRY_INTERVAL).await;
+            ask().await
+        };
+        let Ok(answer) = timeout_at(deadline, ask_again).await else { break };
+        status = answer?;
     }
     Ok(status)
 }
@@ -83,7 +90,7 @@ async fn await_leader<F: Future<Output = Result<ClusterStatus, Error>>>(
 mod tests {
     use super::*;
 
-    async fn leader_after(answers: impl IntoIterator<Item = Option<u64>>) -> Option<u64> {
+    async fn leader_after(timeout_ms: u64, answers: impl IntoIterator<Item = Option<u64>>) -> Option<u64> {
         let mut answers = answers.into_iter();
         let ask = || {
             std::future::ready(Ok(ClusterStatus {
@@ -91,13 +98,18 @@ mod tests {
                 ..ClusterStatus::default()
             }))
         };
-        await_leader(ask).await.unwrap().leader
+        await_leader(Duration::from_millis(timeout_ms), ask).await.unwrap().leader
     }
 
     #[tokio::test(start_paused = true)]
     async fn only_a_lasting_lack_of_a_leader_is_reported() {
-        assert_eq!(leader_after([Some(1)]).await, Some(1));
-        assert_eq!(leader_after([None, Some(2)]).await, Some(2));
-        assert_eq!(leader_after(std::iter::repeat(None)).await, None);
+        assert_eq!(leader_after(10_000, [Some(1)]).await, Some(1));
+        assert_eq!(leader_after(10_000, [None, None, Some(2)]).await, Some(2));
+        assert_eq!(leader_after(10_000, [None; 20].into_iter().chain([Some(2)])).await, None);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_short_timeout_ends_the_wait_for_a_leader() {
+        assert_eq!(leader_after(300, [None, None, Some(2)]).await, None);
     }
 }
