@@ -430,15 +430,10 @@ fn a_keeper_that_was_silent_when_its_side_left_the_host_no_longer_speaks_for_tha
         let mut world = World::in_version(version, Setting::Database, &ROWS);
         world.strike(PowerOff(1));
         world.wait(10_000);
-        let source = "{apiVersion: baton/v1, kind: Service, metadata: {name: shop}, spec: {with: {port: 7000},
+        let spec = "{with: {port: 7000},
             commands: {status: [a], start: [a], stop: [a], promote: [a], follow: [a]},
-            sides: [{region: east, agent: east-1, host: 10.0.0.0}, {region: west, agent: west-2, host: 10.0.0.9}]}}";
-        let automation = baton_plan::check_automation(source, baton_plan::builtin()).unwrap().into();
-        assert!(world.propose(Command::RegisterAutomation {
-            request: world.request(),
-            automation,
-            source: source.into()
-        }));
+            sides: [{region: east, agent: east-1, host: 10.0.0.0}, {region: west, agent: west-2, host: 10.0.0.9}]}";
+        assert!(world.register_document("Service", "shop", spec));
         [0, 1].map(|side| world.state.is_former_keeper("shop", &world.hosts[side].keeper.id))
     };
     assert_eq!(
